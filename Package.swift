@@ -149,7 +149,7 @@ let backups: [Target] = [
         name: "Backup",
         dependencies: [
             "CExpat", "CZlib", "CZstd", "ClusterAPI", "Cryptography", "DiskIO", "Encoding",
-            "EtcdProto", "HTTPClient", protobuf,
+            "EtcdProto", "HTTPClient", "Libc", protobuf,
         ]
     ),
     .target(

@@ -68,6 +68,6 @@ import Testing
 
     @Test func `the service's store is never given to another user`() {
         let remedy = advice(["/b": 999, "/b/f": 0], as: 1000).remedy(for: "/b/f", inStore: "/b")
-        #expect(remedy.says(.useSudo) && !remedy.says(.mendAccess))
+        #expect(remedy.contains("run the command with `sudo`") && !remedy.contains("chown"))
     }
 }

@@ -185,7 +185,7 @@ import Testing
         killed["status", "containerStatuses"] = [["name": "sidecar"], status]
         let found = absence(launched(pod: killed, claim: claim))
         #expect(found?.cause == .outOfMemory)
-        #expect(found?.message.contains("spec.pod.resources") == true)
+        #expect(found?.message.contains("memory limit") == true)
     }
 
     @Test
@@ -200,21 +200,6 @@ import Testing
         var evidence = launched()
         evidence.deletedNode = "node1"
         #expect(absence(evidence)?.message.contains("its last node node1 was deleted") == true)
-    }
-
-    @Test(arguments: [
-        "run the command as the owner, user 1001 (`sudo -u '#1001' ...`)",
-        "run the command as the owner (`sudo -u '#1001' ...`)",
-        "make it readable and writable for this user",
-        "to give the operator access, run `sudo chown -R 65532 /backups`",
-        "run the command with `sudo`",
-        "run the command with `sudo`, or make it readable and writable for this user",
-    ])
-    func `advice about file permissions points to runAsUser and fsGroup`(advice: String) {
-        var evidence = launched(pod: pod(["running": [:]]), claim: claim)
-        evidence.report = report(.unknown("cannot read x; \(advice)"), processID: nil)
-        let expected = "cannot read x; check runAsUser and fsGroup in spec.pod.securityContext"
-        #expect(directory(evidence) == .unknown(expected))
     }
 
     private func unschedulable(_ cause: String) -> Object {

@@ -301,36 +301,15 @@ private final class HeldWork: BackupWork {
         #expect(report.running.isEmpty)
     }
 
-    @Test(
-        .timeLimit(.minutes(1)),
-        arguments: [
-            (
-                "add the key to the file named by spec.backup.encryption.keyFile",
-                "add the key to the Secret named by spec.backup.encryption.keySecretRef"
-            ),
-            (
-                "list the backups with `etcd-operator backup list orders`",
-                "list the backups with `kubectl etcd-operator backup list orders`"
-            ),
-            (
-                "run `etcd-operator backup create orders --take-over`",
-                "run `kubectl etcd-operator backup create orders --take-over`"
-            ),
-        ] as [(String, String)]
-    )
-    func `a failed backup job's error message refers to Kubernetes fields and objects`(
-        said: String,
-        shown: String
-    ) async throws {
-        let what = "job backup create failed: \(said)"
-        let error = OperatorError(.process, what, at: Self.path + "/backup/create.log")
+    @Test(.timeLimit(.minutes(1)))
+    func `a failed job's error is reported as it is, with its kind`() async throws {
+        let error = OperatorError(.store, "no S3 credentials found").caused(by: .credentials)
         work.failure.withLock { $0 = error }
         work.mayEnd.open()
         try observe(record())
         try await send(.startJob(job: .checkStore), 1)
         while try observe(record()).results.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
-        let failure = try observe(record()).results[0].failure
-        #expect(failure?.description == "backup create failed: \(shown)")
+        #expect(try observe(record()).results[0].failure == error)
     }
 
     @Test

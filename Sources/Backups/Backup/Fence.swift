@@ -47,9 +47,10 @@ package struct Fence: Hashable, Sendable, Codable {
                 guard try series.marker(of: highest, timelineName) != .writer(place) else {
                     throw StoreError(
                         .denied,
-                        "a takeover by this operator was interrupted, or a copy of this machine "
+                        "a takeover by this operator was interrupted, or a copy of "
+                            + "\(thisRuntime.site) "
                             + "is writing backups of \(series.cluster)",
-                        remedy: "if there is no such copy, rerun `etcd-operator backup create "
+                        remedy: "if there is no such copy, rerun `\(cliName) backup create "
                             + "\(series.cluster.argument) --take-over`"
                     )
                 }
@@ -180,7 +181,7 @@ extension BackupSeries {
             "another operator has taken over the backups of \(cluster) "
                 + "(epoch \(writer.highestEpoch(in: contents)); this operator has \(writer.epoch))",
             remedy: "stop the other operator, or if it is gone, run "
-                + "`etcd-operator backup create \(cluster.argument) --take-over`"
+                + "`\(cliName) backup create \(cluster.argument) --take-over`"
         )
     }
 
@@ -204,7 +205,7 @@ extension BackupSeries {
             "cannot tell which operator wrote backup \(backup.name): \(store.place)/\(name) is "
                 + "missing or unreadable\(cause)",
             remedy: "only if the cluster that took it is gone, use the backup anyway with "
-                + "`etcd-operator restore \(cluster.argument)`"
+                + "`\(cliName) restore \(cluster.argument)`"
         )
     }
 
@@ -251,7 +252,7 @@ extension BackupSeries {
             .misconfigured,
             "backup store \(store.place) is missing data that this operator wrote to it",
             remedy: "if its volume is not mounted, mount it; if it was emptied, start over with "
-                + "`etcd-operator backup create \(cluster.argument) --take-over`"
+                + "`\(cliName) backup create \(cluster.argument) --take-over`"
         )
     }
 }

@@ -92,7 +92,7 @@ package struct Planner {
         plan.replacement = response
         cluster.noteSuspectSettings(&findings)
         if let note = seen.stopNote { findings.add(note) }
-        plan.notes = findings.notes.map(cluster.withoutFollowedAdvice)
+        plan.notes = findings.notes
         plan.facts = facts
         let jobs = cluster.backupJobs(beside: plan.steps)
         plan.jobs = cluster.jobsDuringStop(jobs, beside: plan.steps)

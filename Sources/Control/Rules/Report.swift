@@ -58,17 +58,18 @@ extension ClusterView {
         return []
     }
 
-    /// A member's last exit still advises a higher memory limit when the spec has one.
-    func withoutFollowedAdvice(_ note: Note) -> Note {
-        guard note.message.says(.raiseMemoryLimit), let launch = record.member(note.member)?.launch,
-            launch.pod?.resources != spec.pod.resources
-        else { return note }
-        var reworded = note
-        reworded.message.replace(
-            Phrase.raiseMemoryLimit.rawValue,
-            with: "it has yet to get the edited spec.pod.resources"
-        )
-        return reworded
+    /// Why a member is unreachable, with the advice for a kill at its memory limit.
+    func message(for absence: UnavailableReason, of member: MemberView) -> String {
+        let advice: String = absence.cause == .outOfMemory ? memoryAdvice(for: member) : ""
+        return "\(member.name): \(absence.message)\(advice)"
+    }
+
+    /// Ends a message about a member that ran out of memory; empty outside a Pod.
+    func memoryAdvice(for member: MemberView) -> String {
+        guard let pod = member.record.launch?.pod else { return "" }
+        return pod.resources == spec.pod.resources
+            ? "; raise spec.pod.resources.limits.memory"
+            : "; it has yet to get the edited spec.pod.resources"
     }
 
     /// A member that does not respond may be starting, but creating its database takes no time.

@@ -48,7 +48,7 @@ struct AgentVolume: Sendable {
         let message =
             hasData
             ? "its volume has data but lacks \(directory.path)/members/.sentinel"
-            : "\(Phrase.blankVolume): it was wiped, or is not mounted"
+            : "its volume is blank: it was wiped, or is not mounted"
         return .unreachable(UnavailableReason(message, isTransient: false))
     }
 

@@ -41,7 +41,7 @@ struct CommandLedger: Sendable {
         if let newest, serial <= newest {
             throw OperatorError(
                 .refused,
-                "order \(serial.sequence) of epoch \(serial.epoch) \(Phrase.staleCommand): the "
+                "order \(serial.sequence) of epoch \(serial.epoch) is stale: the "
                     + "agent has received order \(newest.sequence) of epoch \(newest.epoch)"
             )
         }

@@ -196,9 +196,7 @@ package final class MemberAgent: Sendable {
         guard exit.cause == .signal(9), let before = state.withLock({ $0.earlierMemoryKills }),
             let now = memoryKills, now > before
         else { return exit }
-        let advice =
-            "killed at its container's memory limit; \(Phrase.raiseMemoryLimit)"
-        let cause = ExitCause.outOfMemory(advice)
+        let cause = ExitCause.outOfMemory("killed at its container's memory limit")
         return MemberExit(cause: cause, at: exit.at, ranFor: exit.ranFor, witnessed: exit.witnessed)
     }
 

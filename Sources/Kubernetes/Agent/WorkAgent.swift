@@ -79,7 +79,6 @@ package final class WorkAgent: Sendable {
             report.problem = error.description
             report.backups?.problem = error.problem
         }
-        JobMessages(mounts: mounts).restate(&report)
         return report
     }
 

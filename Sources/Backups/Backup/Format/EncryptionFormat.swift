@@ -127,7 +127,7 @@ struct StreamDecryptor {
             throw StoreError(
                 .misconfigured,
                 "encryption key \(hexadecimal(id)) not found",
-                remedy: "add the key to \(Phrase.fileOfField) spec.backup.encryption.keyFile"
+                remedy: "add the key to \(thisRuntime.holder(of: KeyRing.field))"
             )
         }
         let wrapped = header[(start + KeyRing.idBytes)...]

@@ -1,3 +1,4 @@
+import ClusterAPI
 import Cryptography
 package import DiskIO
 import Encoding
@@ -28,6 +29,9 @@ package struct KeyRing: Sendable {
     /// The ID of the key that encrypts; nil if there are no keys.
     package var sealingKey: String? { keys.first?.name }
 
+    /// See `RuntimeKind.field`.
+    static let field = "spec.backup.encryption.key"
+
     private init(keys: [Key]) { self.keys = keys }
 
     package init(readingFrom path: String, on disk: any Disk) throws(StoreError) {
@@ -38,9 +42,10 @@ package struct KeyRing: Sendable {
             throw StoreError(
                 .misconfigured,
                 error.description,
-                remedy: "check spec.backup.encryption.keyFile"
+                remedy: "check \(thisRuntime.field(KeyRing.field))"
             )
         }
+        let source = thisRuntime.secret(at: path, of: KeyRing.field)
         var keys: [Key] = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, line) in lines.enumerated() {
@@ -49,7 +54,7 @@ package struct KeyRing: Sendable {
             guard let secret = Data(base64Encoded: line), secret.count == 32 else {
                 throw StoreError(
                     .misconfigured,
-                    "\(path):\(number + 1): not a base64-encoded 32-byte key",
+                    "\(source):\(number + 1): not a base64-encoded 32-byte key",
                     remedy: "generate a key with `openssl rand -base64 32`"
                 )
             }
@@ -60,7 +65,7 @@ package struct KeyRing: Sendable {
         guard !keys.isEmpty else {
             throw StoreError(
                 .misconfigured,
-                "\(path) contains no encryption key",
+                "\(source) contains no encryption key",
                 remedy: "generate a key with `openssl rand -base64 32`"
             )
         }

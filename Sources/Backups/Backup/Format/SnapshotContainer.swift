@@ -108,7 +108,7 @@ package struct SnapshotContainer {
             return ("a tar archive", "extract the snapshot or data directory with `tar -xf` first")
         }
         if head.starts(with: EncryptionFormat.magic) {
-            let remedy = "pass the file, as it was stored, to `etcd-operator restore --from-file`"
+            let remedy = "pass the file, as it was stored, to `\(cliName) restore --from-file`"
             return ("an encrypted backup", remedy)
         }
         if head.starts(with: "SQLite format".utf8) {

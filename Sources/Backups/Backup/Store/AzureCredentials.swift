@@ -58,12 +58,14 @@ final class AzureCredentials {
     func expire() -> Bool { cache.expire() }
 
     private func fromFile(_ path: String) throws(StoreError) -> ResolvedCredentials {
-        let text = try disk.credentials(at: path, remedy: "check the store's azure.credentialsFile")
+        let field = "the store's azure.credentials"
+        let text = try disk.credentials(at: path, remedy: "check \(thisRuntime.field(field))")
+        let source = thisRuntime.secret(at: path, of: field)
         let values = environmentVariables(in: text)
-        if let found = try fromVariables(ignoringBlanks { values[$0] }, in: path) { return found }
+        if let found = try fromVariables(ignoringBlanks { values[$0] }, in: source) { return found }
         throw StoreError(
             .misconfigured,
-            "\(path) has no Azure credentials",
+            "\(source) has no Azure credentials",
             remedy: "add a line NAME=VALUE for \(AzureCredentials.names)"
         )
     }
@@ -146,7 +148,7 @@ final class AzureCredentials {
             throw StoreError(
                 .misconfigured,
                 "no Azure credentials found",
-                remedy: "set the store's azure.credentialsFile or credentialsSecretRef, set "
+                remedy: "set the store's \(thisRuntime.field("azure.credentials")), set "
                     + "\(AzureCredentials.names), or use a workload identity"
             )
         }

@@ -59,7 +59,7 @@ struct AzureFailure: ServiceFailure {
         case ("AuthenticationFailed", _):
             return StoreError(
                 refusing: what,
-                remedy: "check the account key or the SAS token's expiry, and this machine's clock"
+                remedy: "check the account key or the SAS token's expiry, and \(thisRuntime.clock)"
             )
         case ("AuthorizationFailure", _):
             return StoreError(

@@ -54,8 +54,7 @@ package struct FolderStore: ObjectStore, Sendable {
             return "create the directory or mount its volume"
         }
         if !error.isReadOnly, let advice = accessRemedy(for: error, in: path) { return advice }
-        return "create the directory for the operator's user; with the systemd service, also add "
-            + "it to ReadWritePaths=, or use /var/lib/etcd-operator/backups instead"
+        return thisRuntime.createStoreDirectory
     }
 
     package func list(_ folder: String) throws(StoreError) -> [StoredObject] {
@@ -273,10 +272,9 @@ package struct FolderStore: ObjectStore, Sendable {
 
     /// Nil unless a file's owner or mode, or a read-only mount, has caused the error.
     private static func accessRemedy(for error: DiskError, in root: String) -> String? {
-        if error.isReadOnly {
-            return "check how it is mounted; a systemd service needs it in ReadWritePaths="
-        }
+        if error.isReadOnly { return thisRuntime.mountStoreWritable }
         guard error.kind == .permissionDenied, error.errno != 0 else { return nil }
+        guard thisRuntime == .machine else { return thisRuntime.grantAccess }
         let advice = AccessAdvice(
             user: effectiveUser(),
             passwd: (try? FileDisk().read("/etc/passwd", maxSize: 1 << 24)) ?? [],

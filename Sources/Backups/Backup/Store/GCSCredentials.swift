@@ -83,12 +83,13 @@ final class GCSCredentials {
                 try fromMetadataServer()
             }
         }
-        let setting =
-            file == nil ? "GOOGLE_APPLICATION_CREDENTIALS" : "the store's gcs.credentialsFile"
+        let field = "the store's gcs.credentials"
+        let setting = file == nil ? "GOOGLE_APPLICATION_CREDENTIALS" : thisRuntime.field(field)
+        let source = file == nil ? path : thisRuntime.secret(at: path, of: field)
         let text = try disk.credentials(at: path, remedy: "check \(setting)")
         return try cache.saved.current(of: [text], expiry: { $0.expiry }) {
             () throws(StoreError) -> AccessToken in
-            try fromFile(text, path)
+            try fromFile(text, source)
         }
     }
 
@@ -157,7 +158,7 @@ final class GCSCredentials {
         return try AccessToken(
             from: HTTPRequest(posting: form, to: account.tokenUri),
             at: time,
-            remedy: "check that the key in \(path) is enabled, and this machine's clock"
+            remedy: "check that the key in \(path) is enabled, and \(thisRuntime.clock)"
         )
     }
 
@@ -222,7 +223,7 @@ final class GCSCredentials {
         return try AccessToken(
             from: HTTPRequest(.get, url, headers: [("Metadata-Flavor", "Google")]),
             at: now(),
-            remedy: "set the store's gcs.credentialsFile or credentialsSecretRef, or on GKE "
+            remedy: "set the store's \(thisRuntime.field("gcs.credentials")), or on GKE "
                 + "enable Workload Identity",
             usesProxy: false
         )

@@ -88,18 +88,22 @@ package final class S3Credentials {
         throw StoreError(
             .misconfigured,
             "no S3 credentials found",
-            remedy: "set spec.backup.store.s3.credentialsFile, or \(Phrase.awsVariables)"
+            remedy: "set \(thisRuntime.field(Self.field)), or \(thisRuntime.ambientS3Credentials)"
         )
     }
 
     // MARK: - Sources
 
+    /// See `RuntimeKind.field`.
+    private static let field = "spec.backup.store.s3.credentials"
+
     private func fromCredentialsFile(_ path: String) throws(StoreError) -> ResolvedCredentials {
         var profile = AWSProfile(name: profileName ?? "default")
         profile.merge(
-            try disk.credentials(at: path, remedy: "check spec.backup.store.s3.credentialsFile")
+            try disk.credentials(at: path, remedy: "check \(thisRuntime.field(Self.field))")
         )
-        guard let keys = profile.keys else { throw unusable(profile, in: path) }
+        let source = thisRuntime.secret(at: path, of: Self.field)
+        guard let keys = profile.keys else { throw unusable(profile, in: source) }
         return keys
     }
 
@@ -204,7 +208,8 @@ package final class S3Credentials {
             return StoreError(
                 .misconfigured,
                 "profile \(profile.name) in \(files) uses \(setting), which is not supported",
-                remedy: "set spec.backup.store.s3.profile or credentialsFile to use access keys"
+                remedy: "set spec.backup.store.s3.profile or \(thisRuntime.field("credentials")) "
+                    + "to use access keys"
             )
         }
         return StoreError(

@@ -78,7 +78,7 @@ struct S3Failure: ServiceFailure {
             return StoreError(
                 .denied,
                 what,
-                remedy: "correct \(Phrase.ownClock)"
+                remedy: "correct \(thisRuntime.clock)"
             )
         case ("AuthorizationHeaderMalformed", _), ("PermanentRedirect", _), (_, 301):
             let region = bucketRegion.map { " to \($0)" } ?? ""

@@ -65,7 +65,7 @@ extension BackupSeries.Contents {
             guard end > origin.firstRevision else { continue }
             notes.append(
                 "saved revisions \(origin.firstRevision + 1) to \(end) of timeline "
-                    + "\(origin.timeline) \(Phrase.unusableRevisions): they continue a surviving "
+                    + "\(origin.timeline) cannot be used: they continue a surviving "
                     + "member's data at revision \(parent.revision), which no backup is known to "
                     + "have"
             )

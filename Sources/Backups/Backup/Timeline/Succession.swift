@@ -34,7 +34,7 @@ extension BackupSeries.Contents {
             if let forgotten = all.last(where: own.hasForgotten) {
                 let text =
                     "the store has timeline \(forgotten.tip) of this cluster, which its record "
-                    + "lacks: this machine was reverted to an earlier state, or copied"
+                    + "lacks: \(thisRuntime.site) was reverted to an earlier state, or copied"
                 return Standing(replacement: text, isForgotten: true)
             }
             deleted = later.last

@@ -173,7 +173,7 @@ extension OperatorError {
             "the etcd cannot be compared with its backups, because none with keys can be read; "
                 + "it may have lost its data, so it is not backed up",
             remedy: "make a backup readable, or if the etcd has the right data, run "
-                + "`etcd-operator backup create \(record.cluster.argument) --take-over`"
+                + "`\(cliName) backup create \(record.cluster.argument) --take-over`"
         )
     }
 }

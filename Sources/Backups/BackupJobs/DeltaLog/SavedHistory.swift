@@ -225,8 +225,8 @@ extension OperatorError {
         }
         self.init(
             .refused,
-            "the disks of \(cluster) \(Phrase.disksReverted): \(evidence)",
-            remedy: "stop the clients, take a backup and pass its name to `etcd-operator restore "
+            "the disks of \(cluster) were reverted to an earlier state: \(evidence)",
+            remedy: "stop the clients, take a backup and pass its name to `\(cliName) restore "
                 + "\(cluster.argument) --to` to start a new delta log"
         )
     }

@@ -66,7 +66,7 @@ extension BackupJob {
                 .refused,
                 "\(what); it may have lost its data, so it is not backed up",
                 remedy: "restore it from `latest`, or if it has the right data, run "
-                    + "`etcd-operator backup create \(record.cluster.argument) --take-over`"
+                    + "`\(cliName) backup create \(record.cluster.argument) --take-over`"
             )
         }
         return highest > 0 && newest.first?.historyNumber == highest ? highest : next

@@ -1,3 +1,4 @@
+import Adapters
 package import Backup
 import ClusterAPI
 package import ClusterModel
@@ -219,7 +220,8 @@ extension BackupSeries.Contents {
         else { return }
         throw OperatorError(
             .refused,
-            "timeline \(own.timeline) already has other data (\(stored.summary)): this machine was "
+            "timeline \(own.timeline) already has other data (\(stored.summary)): "
+                + "\(RuntimeKind.current.site) was "
                 + "reverted to an earlier state, or copied",
             at: place,
             remedy: "name another location in spec.backup.store"

@@ -55,7 +55,7 @@ struct BackupSource: Sendable {
                 .refused,
                 "cannot take a snapshot: a CORRUPT alarm is active, and no majority of voters is "
                     + "healthy and free of the alarm",
-                remedy: "see `etcd-operator describe \(record.cluster.argument)`"
+                remedy: "see `\(cliName) describe \(record.cluster.argument)`"
             )
         }
         let followers = serving.filter { $0.1.probe.leaderID != $0.1.probe.memberID }

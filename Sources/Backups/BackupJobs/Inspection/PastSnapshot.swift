@@ -303,7 +303,7 @@ package struct PastSnapshot {
             .damaged,
             "a restore of \(series.cluster) would stop at revision \(target.revision): \(gap)",
             at: series.place,
-            remedy: "put the segments back, or take a full backup with `etcd-operator backup "
+            remedy: "put the segments back, or take a full backup with `\(cliName) backup "
                 + "create \(series.cluster.argument)`"
         )
     }

@@ -349,7 +349,7 @@ extension ClusterDirectory {
             "\(warning); \(SpaceHolders(onDiskOf: path, disk, cluster: self).discarded)"
         }
         seen.roomWarning =
-            memory.storeRoomWarning ?? staging.map { "\($0); \(Phrase.freeUpSpace)" }
+            memory.storeRoomWarning ?? staging.map { "\($0); \(runtime.freeSpace)" }
         seen.room = memory.room
         seen.savedMembers = memory.restorableMembers
         let zones: [String] = [spec.schedule, spec.drillSchedule].map {

@@ -195,7 +195,7 @@ package struct RestoreJob: Sendable {
                 throw OperatorError(
                     .refused,
                     "\(prepared.source) has changed since timeline \(rest.origin.timeline) began",
-                    remedy: "choose the data to restore with `etcd-operator restore`"
+                    remedy: "choose the data to restore with `\(cliName) restore`"
                 )
             }
             prepared.parent = rest.point

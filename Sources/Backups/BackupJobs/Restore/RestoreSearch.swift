@@ -207,7 +207,7 @@ struct RestoreSearch {
         let writer = try storing { () throws(StoreError) in try series.writer(of: found.backup) }
         let isDeletedHere = last.isDeleted && record.predecessors?.contains(last.id.uid) == true
         guard isDeletedHere || WriterIdentity(writer)?.isLike(cluster.writerPlace) == true else {
-            let why = "they were taken \(Phrase.fromElsewhere)"
+            let why = "they were taken \(RuntimeKind.current.elsewhere)"
             throw unclear(why, series, wanted)
         }
         guard isAsked || policy == .acceptLoss || mayRestoreUnasked(found, of: last.id) else {
@@ -245,7 +245,7 @@ struct RestoreSearch {
                 + "writes, because no clean stop has saved them",
             at: series.place,
             remedy: "\(search). To go on without those writes, restore the newest backup with "
-                + "`etcd-operator restore \(series.cluster.argument) --force`, or set "
+                + "`\(cliName) restore \(series.cluster.argument) --force`, or set "
                 + "spec.healing.dataLoss.policy to Never to start empty"
         )
     }
@@ -272,7 +272,7 @@ struct RestoreSearch {
             at: series.place,
             remedy: "if that cluster still runs, stop this operator, or declare this cluster with "
                 + "another name or store: a restore in a spec that they share rolls both back. "
-                + "Only if it is gone, restore the newest backup with `etcd-operator restore "
+                + "Only if it is gone, restore the newest backup with `\(cliName) restore "
                 + "\(series.cluster.argument)`, or \(other)"
         )
     }
@@ -332,7 +332,7 @@ struct RestoreSearch {
                 "backup \(name) of \(series.cluster) \(why)\(contents.outageNote)",
                 at: series.place,
                 remedy:
-                    "list the backups with `etcd-operator backup list \(series.cluster.argument)`"
+                    "list the backups with `\(cliName) backup list \(series.cluster.argument)`"
             )
         }
         let isAutomatic = wanted.origin == .dataLoss
@@ -344,7 +344,7 @@ struct RestoreSearch {
                 what + "the same name",
                 remedy: series.isReadForClone
                     ? "name one in spec.restore.from.backup"
-                    : "choose one with `etcd-operator restore \(owner.argument) --to BACKUP`"
+                    : "choose one with `\(cliName) restore \(owner.argument) --to BACKUP`"
             )
         }
         if isAutomatic, let timeline {
@@ -476,7 +476,7 @@ struct RestoreSearch {
         throw OperatorError(
             .store,
             "the changes after revision \(reached) are only in \(outage.place): \(outage.failure)",
-            remedy: "bring that store back, or accept the loss with `etcd-operator restore "
+            remedy: "bring that store back, or accept the loss with `\(cliName) restore "
                 + "\(cluster.name.argument)`"
         )
     }

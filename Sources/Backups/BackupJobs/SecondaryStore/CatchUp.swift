@@ -24,7 +24,7 @@ struct CatchUp {
                 throw StoreError(
                     .other,
                     "nothing is copied before this operator has taken a backup",
-                    remedy: "run `etcd-operator backup create \(record.cluster.argument)`"
+                    remedy: "run `\(cliName) backup create \(record.cluster.argument)`"
                 )
             }
             try memory.claim(fence, in: &targets, series, contents)

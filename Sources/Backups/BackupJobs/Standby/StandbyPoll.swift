@@ -261,23 +261,23 @@ package struct StandbyPoll: Codable {
         if let promise, promise.state == .moved || promise.state == .deleted {
             let time = Timestamp(seconds: promise.time.seconds)
             guard promise.state == .moved else { return "the source was deleted at \(time)" }
-            return "\(Phrase.backupsMoved) out of this store at \(time); put its new "
+            return "the source has moved its backups out of this store at \(time); put its new "
                 + "store in spec.standby.store"
         }
         let hasLog = promise?.wordInterval != nil
         guard let silentSince else {
             guard hasLog, promise?.timeline != timeline else { return nil }
-            return "\(Phrase.noHeartbeat) for timeline \(timeline) lately"
+            return "the source has written no heartbeat for timeline \(timeline) lately"
         }
         let since = "\(Timestamp(seconds: silentSince.seconds)) by its clock"
         if promise?.state == .stopped {
-            return "\(Phrase.noHeartbeat) since it stopped at \(since), and may "
+            return "the source has written no heartbeat since it stopped at \(since), and may "
                 + "have run again"
         }
         let what =
-            hasLog ? Phrase.noHeartbeat.rawValue : "the source's backups are overdue"
+            hasLog ? "the source has written no heartbeat" : "the source's backups are overdue"
         return "\(what) since \(since): it is down, its writes reach this store late or not at "
-            + "all, or \(Phrase.clocksDiffer)"
+            + "all, or the clocks differ"
     }
 
     private mutating func remember(

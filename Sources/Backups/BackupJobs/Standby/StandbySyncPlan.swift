@@ -59,7 +59,7 @@ package struct StandbySyncPlan: Hashable, Sendable {
             if own == nil, timeline.id.uid == point.uid, timeline.id < point.timeline {
                 let advice =
                     contents.outage?.caveat
-                    ?? "to go back to \(timeline), \(Phrase.recreateStandby)"
+                    ?? "to go back to \(timeline), create the standby again"
                 warning = "the store lacks the standby's timeline \(point.timeline); \(advice)"
                 return
             }
@@ -131,7 +131,7 @@ package struct StandbySyncPlan: Hashable, Sendable {
         named: String?,
         among all: [Timeline]
     ) -> Timeline? {
-        let advice = Phrase.nameTimeline.rawValue
+        let advice = "name the one to follow in spec.standby.timeline"
         func newest(continuing id: TimelineID) -> Timeline? {
             let found = TimelineChoice(.branch(id), among: all)
             guard case .ambiguous = found else { return found.leaders.first }
@@ -155,7 +155,7 @@ package struct StandbySyncPlan: Hashable, Sendable {
             if let other = other ?? own.successors.last?.description {
                 let text =
                     "\(other) has replaced the one in spec.standby.timeline; unless that was a "
-                    + "drill, \(Phrase.removeTimeline)"
+                    + "drill, remove that field"
                 note(.otherCluster, text)
             }
             return own
@@ -291,7 +291,7 @@ extension BackupSeries.Contents {
         }
         if hasPlainSegment || kept.contains(where: { unsealed.contains($0.name) && isLater($0) }) {
             return "the source's newer backups are not encrypted, and "
-                + "\(Phrase.trustsOnlyEncrypted); encrypt them again, or create another standby "
+                + "a standby with keys trusts only encrypted ones; encrypt them again, or create another standby "
                 + "without keys"
         }
         let harmless = Set(damaged.filter { !isLater($0) }.map(\.name))

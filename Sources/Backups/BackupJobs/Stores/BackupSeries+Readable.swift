@@ -39,7 +39,7 @@ extension BackupSeries {
             .store,
             "\(which) \(backup.name) of \(cluster) cannot be used: \(backup.problem)",
             remedy: "\(lead) name another backup from "
-                + "`etcd-operator backup list \(cluster.argument)`"
+                + "`\(cliName) backup list \(cluster.argument)`"
         ).caused(by: backup.cause)
     }
 }

@@ -101,7 +101,7 @@ extension BackupSeries {
         throw OperatorError(
             .notFound,
             "\(place) has no backup \(name) of \(cluster)\(contents.outageNote)",
-            remedy: "list the backups with `etcd-operator backup list \(cluster.argument)`, or "
+            remedy: "list the backups with `\(cliName) backup list \(cluster.argument)`, or "
                 + "specify a revision or a time such as 2026-11-22T10:15:00Z or 5m"
         )
     }

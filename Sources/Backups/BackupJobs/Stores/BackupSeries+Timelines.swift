@@ -22,7 +22,7 @@ extension BackupSeries {
                 throw OperatorError(
                     .notFound,
                     "\(place) has no backup of timeline \(name)\(contents.outageNote)",
-                    remedy: "see `etcd-operator backup list \(cluster.argument)`"
+                    remedy: "see `\(cliName) backup list \(cluster.argument)`"
                 )
             }
             return (named, nil)
@@ -44,7 +44,7 @@ extension BackupSeries {
     func timeline(of choice: TimelineChoice) throws(OperatorError) -> Timeline? {
         guard let conflict = choice.conflict else { return choice.timeline }
         var ways = choice.candidates.map { candidate -> String in
-            let command = "run `etcd-operator restore \(cluster.argument) --to \(candidate.id)` or "
+            let command = "run `\(cliName) restore \(cluster.argument) --to \(candidate.id)` or "
             return "to restore \(candidate.id), \(isReadForClone ? "" : command)name it in "
                 + "spec.restore.from.timeline"
         }
@@ -65,7 +65,7 @@ extension BackupSeries {
                 + "\(place) lacks the data that it began with",
             remedy: "wait for its first backup; or, giving up its writes, repeat that restore with "
                 + "a new ID or choose older data from "
-                + "`etcd-operator backup list \(cluster.argument)`"
+                + "`\(cliName) backup list \(cluster.argument)`"
         )
     }
 }

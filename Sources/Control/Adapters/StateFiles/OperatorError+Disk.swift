@@ -12,10 +12,10 @@ extension OperatorError {
             switch error.kind {
             case _ where error.isReadOnly: "check the disk (`dmesg`) and how it is mounted"
             // A Pod has no sudo.
-            case .permissionDenied where error.errno == 0 || environment("POD_UID") != nil:
-                Phrase.grantAccess.rawValue
+            case .permissionDenied where error.errno == 0 || RuntimeKind.current == .kubernetes:
+                RuntimeKind.current.grantAccess
             case .permissionDenied: accessAdvice().remedy(for: error.path, inState: root)
-            case .noSpace: Phrase.freeUpSpace.rawValue
+            case .noSpace: RuntimeKind.current.freeSpace
             case .ioFailure: "check the disk"
             default: ""
             }

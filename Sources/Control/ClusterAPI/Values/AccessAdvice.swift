@@ -1,5 +1,9 @@
 /// Explains a permission error on a file: who owns it, and what mends that.
 package struct AccessAdvice {
+    private static let useSudo = "run the command with `sudo`"
+    private static let mendAccess = "to give the operator access, run"
+    private static let grantAccess = RuntimeKind.machine.grantAccess
+
     private let user: UInt32
     private let passwd: String
     private let owner: (String) -> UInt32?
@@ -35,7 +39,7 @@ package struct AccessAdvice {
         let inner = owner(root + "/clusters") ?? 0
         let keeper = inner == 0 ? outer : inner
         guard keeper == user else {
-            return "state directory \(root) belongs to user \(name(of: keeper)); \(Phrase.useSudo)"
+            return "state directory \(root) belongs to user \(name(of: keeper)); \(Self.useSudo)"
         }
         return reclaim(root, for: path)
     }
@@ -49,7 +53,7 @@ package struct AccessAdvice {
         let fact = "\(file) belongs to user \(name(of: holder))"
         // The store is another operator's, and must stay so.
         if holder != 0 || keeper ?? 0 != 0 {
-            return "\(fact); \(Phrase.useSudo), or \(Phrase.grantAccess)"
+            return "\(fact); \(Self.useSudo), or \(Self.grantAccess)"
         }
         let below = Self.ancestry(of: path).filter { $0.count > root.count }
         let isOpen = owner(file + "/.") != nil
@@ -63,7 +67,7 @@ package struct AccessAdvice {
         }
         guard isOpen, let missing = keeper == nil ? root : below.first else { return grant(path) }
         let command = "sudo install -d -m 700 -o \(name(of: user).shellQuoted)"
-        return "\(fact); \(Phrase.mendAccess) `\(command) \(missing.shellQuoted)`"
+        return "\(fact); \(Self.mendAccess) `\(command) \(missing.shellQuoted)`"
     }
 
     /// Returns all of `root` to the user, if another user's file is in the way.
@@ -76,14 +80,14 @@ package struct AccessAdvice {
         let tree = link.map { $0 + "/" } ?? root
         // The colon selects the login group, which an unlisted user lacks.
         let target = listedName(of: user).map { $0 + ":" } ?? "\(user)"
-        return "\(file) belongs to user \(name(of: holder)); \(Phrase.mendAccess) "
+        return "\(file) belongs to user \(name(of: holder)); \(Self.mendAccess) "
             + "`sudo chown -R \(target.shellQuoted) \(tree.shellQuoted)`"
     }
 
     private func grant(_ path: String) -> String {
-        guard let (file, holder) = obstacle(to: path) else { return Phrase.grantAccess.rawValue }
+        guard let (file, holder) = obstacle(to: path) else { return Self.grantAccess }
         return "\(file) belongs to user \(name(of: holder)), and this process runs as "
-            + "\(name(of: user)); \(Phrase.grantAccess)"
+            + "\(name(of: user)); \(Self.grantAccess)"
     }
 
     /// The last part of a path that can be reached, if it is another user's. A file's directory

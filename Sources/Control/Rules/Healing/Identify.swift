@@ -54,7 +54,7 @@ extension ClusterView {
         case .unknown(let why): findings.block(name, .directoryUnknown, "\(name): \(why)")
         case .unreachable(let absence):
             guard isMeantToRun || member.observed.process == .unreachable else { return }
-            var message = "\(name): \(absence.message)"
+            var message: String = self.message(for: absence, of: member)
             if awaitsNode(member) {
                 message +=
                     "; the rollout waits up to \(spec.healing.nodeTimeout.text) for an autoscaler "

@@ -43,7 +43,9 @@ extension ClusterView {
                 }
                 let exits = member.observed.exits
                 if let cause = exits.last?.cause, exits.streak > 1 {
-                    findings.note(.degraded, cause.reason, "\(name) \(cause)", member: name)
+                    let advice = cause.reason == .outOfMemory ? memoryAdvice(for: member) : ""
+                    let what = "\(name) \(cause)\(advice)"
+                    findings.note(.degraded, cause.reason, what, member: name)
                 }
                 if let due = exits.notBefore, due > seen.now.monotonic {
                     backoffs.append((name, due))
@@ -84,9 +86,10 @@ extension ClusterView {
     }
 
     func awaitReachable(_ member: MemberView) -> Proposal {
-        .wait(
+        let known: String? = member.absence.map { message(for: $0, of: member) }
+        return .wait(
             for: "\(member.name) to be reachable",
-            because: "\(member.name): \(member.absence?.message ?? "its state is unknown")",
+            because: known ?? "\(member.name): its state is unknown",
             recheckAfter: member.absence?.isTransient == true ? .milliseconds(300) : .seconds(2)
         )
     }

@@ -55,7 +55,8 @@ package struct DatabaseTraits: Hashable, Sendable {
             .refused,
             "\(source) has authentication enabled, and the operator has no user for it",
             remedy: "set spec.auth.enabled to true to use the operator's passwords, "
-                + "spec.auth.credentialsFile to a root user of the backup, or "
+                + "\(RuntimeKind.current.field("spec.auth.credentials")) to a root user of the "
+                + "backup, or "
                 + "spec.auth.allowUnauthenticated to true to turn authentication off"
         )
     }

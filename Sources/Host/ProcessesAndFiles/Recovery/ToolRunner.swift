@@ -42,7 +42,7 @@ package struct ToolRunner: Sendable {
             let line = output.split(separator: "\n").last ?? ""
             // The operator runs its background jobs as this path, which means nothing to a user.
             let isJob = program == "/proc/self/exe"
-            let name = isJob ? Phrase.backupJob.rawValue : "\(program) \(arguments.first ?? "")"
+            let name = isJob ? "backup" : "\(program) \(arguments.first ?? "")"
             let command = ([name] + arguments.dropFirst().prefix(1)).joined(separator: " ")
             var cause = Quotation(line).description
             // A job's own error has its quotations marked already.
@@ -53,7 +53,8 @@ package struct ToolRunner: Sendable {
             throw OperatorError(
                 status == .code(ToolRunner.corruption) ? .damaged : .process,
                 "\(command) failed: \(cause)",
-                at: log
+                // The image has no tool to read a log, and the cause is its last line.
+                at: RuntimeKind.current == .machine ? log : ""
             )
         }
         return output

@@ -276,11 +276,13 @@ extension StateDirectory {
         guard let owner = owner(of: isClosed ? path : path + "/clusters"),
             owner != effectiveUser()
         else { return }
+        let asOwner =
+            "run the command as the owner (`sudo -u '#\(owner)' ...`), or use another --state-dir"
         throw OperatorError(
             .refused,
             "owned by user \(owner), but this process runs as user \(effectiveUser())",
             at: absolutePath(path),
-            remedy: "\(Phrase.runAsOwner) (`sudo -u '#\(owner)' ...`), or use another --state-dir"
+            remedy: RuntimeKind.current == .machine ? asOwner : RuntimeKind.current.grantAccess
         )
     }
 }

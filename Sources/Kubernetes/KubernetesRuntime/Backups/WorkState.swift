@@ -136,6 +136,7 @@ struct WorkState: Sendable {
         evidence.silentFor = now - (silentSince ?? now)
         var cause = UnavailableReason("its agent is not responding", isTransient: false)
         if case .unreachable(let known) = evidence.volume(at: wall).state { cause = known }
+        if cause.cause == .outOfMemory { cause.message += "; raise spec.workPod.resources" }
         absence = UnavailableReason(prefix + cause.message, isTransient: cause.isTransient)
         if !cause.isTransient, let known = cause.remedy {
             let remedy: Remedy = known == .addCapacity ? .placeWorkPod : known

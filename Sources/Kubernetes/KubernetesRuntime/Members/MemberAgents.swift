@@ -161,11 +161,6 @@ final class MemberAgents: Sendable {
         let number = sequence.add(1, ordering: .sequentiallyConsistent).newValue
         var serial = MemberCommand.Serial(epoch: records.epoch, sequence: number)
         serial.revision = records.revisions?.latest
-        do throws(OperatorError) {
-            return try await agent.send(order, uid: uid, serial: serial)
-        } catch {
-            let remedy = podAdvice(error.remedy)
-            throw OperatorError(error.code, error.what, at: error.place, remedy: remedy)
-        }
+        return try await agent.send(order, uid: uid, serial: serial)
     }
 }

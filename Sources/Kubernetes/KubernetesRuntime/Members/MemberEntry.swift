@@ -67,7 +67,7 @@ struct MemberEntry: Sendable {
             let exit = pod.container.lastExit, exit.isOutOfMemory,
             exit.time != known.container.lastExit?.time
         else { return }
-        let cause = ExitCause.outOfMemory(Phrase.raiseMemoryLimit.rawValue)
+        let cause = ExitCause.outOfMemory("killed at its container's memory limit")
         exits.append(MemberExit(cause: cause, at: now, ranFor: .zero, witnessed: false))
     }
 }

@@ -85,9 +85,7 @@ package struct MemberEvidence: Sendable {
         if isDeclaredLost { volume.whereabouts = .destroyed }
         volume.claim = claim?.facts
         let isRunning = report.processID != nil
-        if case .unknown(let why) = volume.state {
-            volume.state = .unknown(podAdvice(why))
-        } else if case .unreachable(let blank) = volume.state {
+        if case .unreachable(let blank) = volume.state {
             // A running member was started on this very mount, so its volume has been wiped.
             let isGone = isRunning || isDeclaredLost
             var absence = possiblyLost(blank.message)
@@ -235,7 +233,7 @@ package struct MemberEvidence: Sendable {
         if let down = nodeAbsence { return down }
         let container = pod.container
         if container.lastExit?.isOutOfMemory == true, silentFor < Self.shortDelay {
-            let message = "its container was killed at its memory limit; \(Phrase.raiseMemoryLimit)"
+            let message = "its container was killed at its memory limit"
             return UnavailableReason(message, isTransient: false, cause: .outOfMemory)
         }
         if container.isRunning {
@@ -269,7 +267,7 @@ package struct MemberEvidence: Sendable {
         let age = now.since(pod.scheduledTime ?? pod.creationTime ?? now)
         var absence =
             age < Self.startDelay
-            ? UnavailableReason(Phrase.podIsStarting.rawValue, isTransient: true)
+            ? UnavailableReason("its Pod is starting", isTransient: true)
             : Self.cannotRun("its Pod has not started")
         (absence.awaits, absence.remedy) = (.volume, .inspectPod(pod.name))
         return absence
@@ -329,7 +327,7 @@ extension PodView.Container {
     fileprivate var failure: String? {
         if let exit = lastExit, exit.code != 0 {
             guard let output = exit.output else { return "failed: exit code \(exit.code)" }
-            return "failed: \(Quotation(podAdvice(String(output.suffix(500)))))"
+            return "failed: \(Quotation(output.suffix(500)))"
         }
         guard let reason = waitingReason, reason != "PodInitializing", reason != "ContainerCreating"
         else { return nil }

@@ -82,9 +82,9 @@ struct PodReader: VolumeReader, PodPort {
         let (claim, place) = (known.evidence.claim, runtime.volumes.memberData.location(of: seed))
         if claim?.isTrashed == true {
             absence.message +=
-                "; delete \(place) \(Phrase.unlessDataIsNeeded)"
+                "; delete \(place) if you do not need the earlier member's data in it"
         } else if claim?.isUnbound == false {
-            absence.message += "; fix that, or delete \(place), \(Phrase.onlyACopy)"
+            absence.message += "; fix that, or delete \(place), which holds only a copy"
         } else {
             absence.message += "; it needs room for one more Pod and PVC"
         }

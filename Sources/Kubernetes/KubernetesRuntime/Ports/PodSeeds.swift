@@ -59,7 +59,7 @@ struct PodSeeds: SeedBuilder, PodPort {
         throw OperatorError(
             .control,
             "cannot reach \(member), a member of the new cluster: \(known.absence.message)",
-            remedy: "fix that, or delete \(claim), \(Phrase.onlyACopy)"
+            remedy: "fix that, or delete \(claim), which holds only a copy"
         )
     }
 

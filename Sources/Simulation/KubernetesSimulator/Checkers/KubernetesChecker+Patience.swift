@@ -15,7 +15,7 @@ extension KubernetesChecker {
                 else { continue }
                 report(Self.patience, "\(name) was rolled back while it waited for a node")
             case .markForRemoval(let name, let departure):
-                guard departure.why.hasSuffix(Phrase.podIsStarting.rawValue), hasJustServed(name)
+                guard departure.why.hasSuffix(Cue.podIsStarting.rawValue), hasJustServed(name)
                 else {
                     continue
                 }

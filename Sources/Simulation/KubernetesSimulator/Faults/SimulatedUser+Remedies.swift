@@ -10,7 +10,7 @@ extension SimulatedUser {
     func followRemedy(_ record: ClusterRecord) {
         guard let wait = world.stalledWait else { return }
         for claim in world.store.all(.claims)
-        where wait.message.contains(" \(claim.name), \(Phrase.onlyACopy)") {
+        where wait.message.contains(" \(claim.name), \(Cue.onlyACopy)") {
             world.note(.ask, "the user deletes PVC \(claim.name), which holds only a copy")
             return world.store.delete(.claims, claim.name)
         }

@@ -175,7 +175,7 @@ final class SimulatedUser {
         // After a record rollback, a seed may reuse the name of an earlier member.
         let reason: String = world.status?.plan?.reason ?? ""
         for claim in world.store.all(.claims)
-        where reason.contains(" \(claim.name) \(Phrase.unlessDataIsNeeded)") {
+        where reason.contains(" \(claim.name) \(Cue.unlessDataIsNeeded)") {
             world.note(.ask, "the user deletes the trashed PVC \(claim.name)")
             world.store.delete(.claims, claim.name)
         }
@@ -244,7 +244,7 @@ final class SimulatedUser {
     /// Whether a rolled-back record gave a blank PVC to a member that had run on another one.
     private func isReportedBlank(_ volume: SimulatedVolume) -> Bool {
         let message = world.status?.members.first { $0.name == volume.member }?.message ?? ""
-        return message.hasPrefix(Phrase.blankVolume.rawValue) && volume.readLog() == nil
+        return message.hasPrefix(Cue.blankVolume.rawValue) && volume.readLog() == nil
             && world.container(of: volume.member)?.memberProcess == nil
     }
 

@@ -97,7 +97,7 @@ extension Site {
         let hasCause = saysSuperseded || forgottenTime != nil || tookOverAt != nil
         let takesOver = isContested || hasCause && says("--take-over")
         let restores =
-            timeline?.revert != nil && !hasOpenRequest && says(Phrase.disksReverted.rawValue)
+            timeline?.revert != nil && !hasOpenRequest && says(Cue.disksReverted.rawValue)
         guard takesOver || restores else {
             actsAt = nil
             return

@@ -45,7 +45,7 @@ extension Site {
         }
         guard saved > first, !timeline.held(data, since: saved) else { return }
         let what = "\(restore.id) lacks the saved revision \(saved) of a recovery"
-        if !restore.source.contains("\(id) \(Phrase.unusableRevisions)") {
+        if !restore.source.contains("\(id) \(Cue.unusableRevisions)") {
             report(SiteChecker.data, "\(what), and did not say so")
         }
         guard let origin = machine.record?.origins?.first(where: { $0.timeline == id }),

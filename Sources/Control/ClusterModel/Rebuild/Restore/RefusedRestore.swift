@@ -23,7 +23,7 @@ package struct RefusedRestore: Hashable, Sendable, Codable {
     package var message: String {
         let point = time?.description ?? "revision \(revision ?? 0)"
         let hint = time == nil ? "" : " (a time that ends in Z is UTC)"
-        return "\(point) \(Phrase.futurePoint) at \(Timestamp(seconds: refusedAt.seconds)), so "
+        return "\(point) was in the future at \(Timestamp(seconds: refusedAt.seconds)), so "
             + "this request will never run; name an earlier point with a new id\(hint), or remove "
             + "spec.restore"
     }
