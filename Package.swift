@@ -224,7 +224,7 @@ let kubernetes: [Target] = [
         name: "AgentProtocol",
         dependencies: [
             "Adapters", "ClusterAPI", "ClusterModel", "Controller", "Cryptography", "DiskIO",
-            "Encoding", "HTTPClient",
+            "Encoding", "HTTPClient", "Libc",
         ]
     ),
     .target(
@@ -253,7 +253,7 @@ let libraries: [Target] = [
             "CNGHTTP2", "CZlib", "Essentials", "Libc", "Prometheus", "TLS", nioCore, nioPosix,
         ]
     ),
-    .target(name: "HTTPClient", dependencies: ["CLibCurl", "CTLS", "DiskIO", "Encoding"]),
+    .target(name: "HTTPClient", dependencies: ["CLibCurl", "CTLS", "DiskIO", "Encoding", "Libc"]),
     .target(name: "Libc"),
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),

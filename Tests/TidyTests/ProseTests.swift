@@ -1,7 +1,7 @@
 import Testing
 
-/// Rewording one of our messages must change no behaviour. Code that has to recognize one takes its
-/// words from `Phrase`.
+/// Rewording one of our messages must change no behaviour. Decisions read the kind of a
+/// `Problem`.
 @Suite struct ProseTests {
     /// The files that read the words of others, or of a release.
     private static let readers: [String: Set<String>] = [

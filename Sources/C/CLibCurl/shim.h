@@ -2,6 +2,7 @@
 #define CLIBCURL_SHIM_H
 
 #include <curl/curl.h>
+#include <errno.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -101,6 +102,20 @@ static inline bool ccurl_is_resolving(CURL *handle) {
     curl_easy_getinfo(handle, CURLINFO_NAMELOOKUP_TIME_T, &resolved);
     curl_easy_getinfo(handle, CURLINFO_PRETRANSFER_TIME_T, &connected);
     return resolved == 0 && connected == 0;
+}
+
+/* Whether a transfer has the address of its host, and no response from there to its connection. */
+static inline bool ccurl_is_connecting(CURL *handle) {
+    curl_off_t connected = 0, began = 0;
+    curl_easy_getinfo(handle, CURLINFO_CONNECT_TIME_T, &connected);
+    curl_easy_getinfo(handle, CURLINFO_PRETRANSFER_TIME_T, &began);
+    return connected == 0 && began == 0 && !ccurl_is_resolving(handle);
+}
+
+static inline bool ccurl_was_refused(CURL *handle) {
+    long code = 0;
+    curl_easy_getinfo(handle, CURLINFO_OS_ERRNO, &code);
+    return code == ECONNREFUSED;
 }
 
 static inline long ccurl_status(CURL *handle) {

@@ -17,6 +17,28 @@ struct WorkPodShell {
         pipes: ChildProcess.Pipes = .output,
         showsProgress: Bool = false
     ) throws -> ChildProcess {
+        try checkIsRunning()
+        return try exec(verb, arguments, pipes: pipes, showsProgress: showsProgress)
+    }
+
+    /// kubectl's own error would not say why the Pod is away.
+    private func checkIsRunning() throws {
+        if try kubectl.get("pod", cluster.workPod)["status", "phase"] == "Running" { return }
+        let backups = cluster.object.condition("BackupHealthy")
+        let why = backups["reason"] == "BackupUnavailable" ? backups["message"].stringValue : nil
+        throw CommandFailure(
+            .failed,
+            "this command needs pod \(cluster.workPod), which is not running",
+            remedy: why ?? "see the events of \(cluster.name.argument)"
+        )
+    }
+
+    private func exec(
+        _ verb: [String],
+        _ arguments: [String],
+        pipes: ChildProcess.Pipes,
+        showsProgress: Bool = false
+    ) throws -> ChildProcess {
         var words = ["exec", cluster.workPod]
         if pipes.contains(.input) { words.append("--stdin") }
         words += ["--", "etcd-operator"]
@@ -80,7 +102,7 @@ struct WorkPodShell {
         line.show("waiting for pod \(cluster.workPod)")
         let deadline = ContinuousClock.now + .seconds(300)
         while true {
-            let probe = try start(
+            let probe = try exec(
                 ["get", "etcdcluster"],
                 ["--output=json"],
                 pipes: [.output, .errors]

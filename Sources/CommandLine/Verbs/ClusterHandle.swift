@@ -21,6 +21,9 @@ package protocol ClusterHandle {
     /// The cluster with its status.
     func resource() throws -> EtcdCluster
 
+    /// The members at whose client URL another server responds. No command may use those URLs.
+    func displacedMembers(of cluster: EtcdCluster) async -> [MemberStatus]
+
     /// Runs `body` with the URLs at which this machine reaches the members, and root credentials.
     func connect(
         to members: [MemberStatus],
@@ -59,6 +62,9 @@ package protocol ClusterHandle {
 }
 
 extension ClusterHandle {
+    /// A Pod's address is its own.
+    package func displacedMembers(of cluster: EtcdCluster) async -> [MemberStatus] { [] }
+
     package func asCaller(_ body: () throws -> Void) throws { try body() }
 
     package var noCertificates: CommandFailure {

@@ -1,6 +1,11 @@
 package import ClusterAPI
 import ClusterModel
 
+extension MemberStatus {
+    /// For one of `ClusterHandle.displacedMembers`.
+    package var displacement: String { "another server, not \(name), responds at \(clientURL)" }
+}
+
 extension EtcdCluster {
     /// The error for a command that needs a running member and finds none.
     var noRunningMember: CommandFailure {

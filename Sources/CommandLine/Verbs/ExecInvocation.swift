@@ -22,8 +22,20 @@ package struct ExecInvocation {
 
     /// Never empty. etcdctl uses TLS for all endpoints or for none, so while members differ it gets
     /// those that have TLS.
-    func clientURLs(of cluster: EtcdCluster, member name: String?) throws -> [String] {
-        let urls = try candidates(of: cluster, member: name)
+    func clientURLs(
+        of cluster: EtcdCluster,
+        member name: String?,
+        without displaced: [MemberStatus] = []
+    ) throws -> [String] {
+        let excluded = Set(displaced.map(\.clientURL))
+        let all = try candidates(of: cluster, member: name)
+        let urls = all.filter { !excluded.contains($0) }
+        let causes = displaced.filter { all.contains($0.clientURL) }.map(\.displacement)
+        guard !urls.isEmpty else {
+            let remedy = "stop that server, or describe the cluster to see which it is"
+            throw CommandFailure(.unsafe, causes.joined(separator: "; "), remedy: remedy)
+        }
+        for cause in causes { Terminal.standardError.write("warning: \(cause); leaving it out\n") }
         let secure = urls.filter { $0.hasPrefix("https://") }
         return secure.isEmpty ? urls : secure
     }

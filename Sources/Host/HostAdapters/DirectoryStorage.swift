@@ -24,9 +24,12 @@ struct DirectoryStorage: ClusterStorage, DirectoryPort {
         for member in record.members {
             let files = directory.member(member.name)
             // The log of an exited member does not grow, and its last lines explain the exit.
-            guard processes.process(using: files.data) != .none else { continue }
+            let process = processes.process(using: files.data)
+            guard process != .none else { continue }
             do throws(OperatorError) {
-                try MemberLog(path: files.log, disk: directory.disk).trim()
+                let log = MemberLog(path: files.log, disk: directory.disk)
+                if case .running(let id, _) = process { try log.reclaim(from: id) }
+                try log.trim()
             } catch {
                 logger.warning("cannot rotate a member log", metadata: ["error": "\(error)"])
             }

@@ -1,7 +1,9 @@
 import Adapters
+import ClusterAPI
 package import ClusterModel
 package import Controller
 import HTTPClient
+import Libc
 
 /// Reaches the agent of one Pod over mutual TLS, and keeps its connections open.
 package final class AgentClient: AgentConnection {
@@ -114,7 +116,12 @@ package final class AgentClient: AgentConnection {
         do throws(HTTPError) {
             response = try await pool.send(request)
         } catch {
-            throw OperatorError(.control, "no response from \(agent): \(error)")
+            let advice = "if its node is up, \(RuntimeKind.kubernetes.admitConnections)"
+            throw OperatorError(
+                .control,
+                "no response from \(agent): \(error)",
+                remedy: error.connection == .timedOut ? advice : ""
+            )
         }
         let failure: OperatorError
         do {

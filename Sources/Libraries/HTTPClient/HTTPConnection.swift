@@ -1,5 +1,6 @@
 // Only this file and HTTPMulti.swift touch libcurl.
 private import CLibCurl
+import Libc
 
 /// A blocking HTTP client that sends one request at a time and keeps its connections open in
 /// between. A failed transfer closes them, and so does a change of the trusted certificates' file.
@@ -292,6 +293,7 @@ package final class HTTPConnection {
             }
         var text = unsafe String(cString: transfer.reason)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
+        let connection = isProxyUntrusted ? nil : connectionFailure(code, text)
         if reception.isTooLarge { text = "the response body is too large" }
         if isProxyUntrusted {
             text =
@@ -301,7 +303,18 @@ package final class HTTPConnection {
         if kind == .canceled { text = "canceled" }
         if let unread { text = "cannot read the request body: \(unread)" }
         let what = "\(request.method.rawValue) \(request.address)"
-        return HTTPError(kind: kind, description: "\(what): \(text)")
+        return HTTPError(kind: kind, description: "\(what): \(text)", connection: connection)
+    }
+
+    private func connectionFailure(_ code: CURLcode, _ text: String) -> ConnectionFailure? {
+        switch code {
+        case CURLE_COULDNT_RESOLVE_HOST: .noSuchName
+        case CURLE_COULDNT_CONNECT: unsafe ccurl_was_refused(handle) ? .refused : nil
+        case CURLE_OPERATION_TIMEDOUT: unsafe ccurl_is_connecting(handle) ? .timedOut : nil
+        case CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CONNECT_ERROR:
+            ConnectionFailure(handshake: text)
+        default: nil
+        }
     }
 
     /// Buffers or streams one response body.

@@ -1,4 +1,5 @@
 import Encoding
+package import Libc
 
 package struct HTTPRequest: Sendable {
     package enum Method: String, Sendable {
@@ -95,4 +96,6 @@ package struct HTTPError: Error, Hashable, Sendable, CustomStringConvertible {
 
     package let kind: Kind
     package let description: String
+    /// Set if no connection was made, and the cause is known.
+    package var connection: ConnectionFailure?
 }

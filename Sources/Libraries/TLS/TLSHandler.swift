@@ -1,3 +1,4 @@
+import Libc
 package import NIOCore
 
 /// The user inbound event that precedes the first decrypted bytes.
@@ -297,7 +298,12 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func fail(_ reason: TLSError, _ context: ChannelHandlerContext) {
         // In TLS 1.3 a client learns only after its own handshake that the server refused it.
         let prefix = hasReceivedData ? "TLS connection failed: " : TLSError.handshakePrefix
-        abort(TLSError(prefix + reason.description), context)
+        var text = reason.description
+        // Only a server's connections have a parent.
+        if context.channel.parent == nil, let advice = ConnectionFailure(handshake: text)?.advice {
+            text += "; \(advice)"
+        }
+        abort(TLSError(prefix + text), context)
     }
 
     private func abort(_ error: TLSError, _ context: ChannelHandlerContext) {

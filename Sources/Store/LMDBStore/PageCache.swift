@@ -44,7 +44,7 @@ final class PageCache: Sendable {
         mutating func load(_ value: UnsafeRawBufferPointer) {
             unsafe PageCache.touch(value, at: 0)
             guard isCold(), value.count > PageCache.pageSize / 2 else { return }
-            unsafe PageCache.advise(MADV_WILLNEED, Int(bitPattern: value.baseAddress), value.count)
+            PageCache.advise(MADV_WILLNEED, Int(bitPattern: value.baseAddress), value.count)
             for offset in stride(from: value.count - 1, to: 0, by: -PageCache.pageSize) {
                 unsafe PageCache.touch(value, at: offset)
             }

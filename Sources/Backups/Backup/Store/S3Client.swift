@@ -20,19 +20,18 @@ final class S3Client {
         self.configuration = configuration
         self.credentials = credentials
         prefix = KeyPrefix(configuration.prefix)
-        var remedy = "set spec.backup.store.s3.caFile to the server's CA certificates"
-        if configuration.isVirtualHost, configuration.bucket.contains(".") {
-            remedy =
-                "set spec.backup.store.s3.addressing to Path, because wildcard certificates "
-                + "do not cover a bucket name with dots"
-        }
         connection = StoreConnection(
             place: prefix.appended(to: "s3://\(configuration.bucket)"),
             caFile: configuration.trustedCertificates ?? credentials.caBundle,
-            untrustedRemedy: remedy,
+            untrustedRemedy: "set spec.backup.store.s3.caFile to the server's CA certificates",
             expireCredentials: credentials.expire,
             pause: pause
         )
+        if configuration.isVirtualHost, configuration.bucket.contains(".") {
+            connection.wrongNameRemedy =
+                "set spec.backup.store.s3.addressing to Path, because wildcard certificates "
+                + "do not cover a bucket name with dots"
+        }
     }
 
     // MARK: - Sending

@@ -26,8 +26,12 @@ struct S3Failure: ServiceFailure {
     }
 
     /// The bucket's quota or the server's disks are used up. Amazon has neither limit, but Ceph and
-    /// MinIO do.
-    private var isFull: Bool { code.hasSuffix("QuotaExceeded") || status == 507 }
+    /// MinIO do. Garage and Backblaze say so only in the message of an AccessDenied.
+    private var isFull: Bool {
+        let marks: [String] = ["quota is reached", "cap exceeded"]
+        return code.hasSuffix("QuotaExceeded") || status == 507
+            || status == 403 && marks.contains { message.contains($0) }
+    }
 
     /// Some of these codes come with status 400 or 200.
     var isTransient: Bool {
@@ -38,7 +42,7 @@ struct S3Failure: ServiceFailure {
     /// Expired credentials give 400, without a code in response to HEAD.
     var mayNeedNewCredentials: Bool {
         if status == 400 { return code.isEmpty || code == "ExpiredToken" }
-        return status == 403 && code != "InvalidObjectState"
+        return status == 403 && code != "InvalidObjectState" && !isFull
     }
 
     var summary: String {

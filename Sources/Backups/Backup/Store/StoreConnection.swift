@@ -1,4 +1,6 @@
+import ClusterAPI
 import HTTPClient
+import Libc
 
 protocol ServiceFailure {
     init(_ response: HTTPResponse)
@@ -28,6 +30,8 @@ final class StoreConnection<Failure: ServiceFailure> {
     /// How often a read ahead has failed. A pause or new credentials followed each time.
     private var setbacks = 0
     private let untrustedRemedy: String
+    /// What to do if the certificate lacks the host's name, where the store knows best.
+    var wrongNameRemedy: String?
     private let expireCredentials: () -> Bool
     private let pause: (Duration) -> Void
 
@@ -140,11 +144,20 @@ final class StoreConnection<Failure: ServiceFailure> {
     }
 
     private func storeError(_ error: HTTPError) -> StoreError {
-        switch error.kind {
-        case .unreachable, .timeout: StoreError(.unavailable, error.description)
-        case .stopped, .canceled, .tooLarge, .other: StoreError(.other, error.description)
-        case .untrusted: StoreError(.misconfigured, error.description, remedy: untrustedRemedy)
-        }
+        let kind: StoreError.Kind =
+            switch error.kind {
+            case .untrusted: .misconfigured
+            case .unreachable where error.connection == .wrongScheme: .misconfigured
+            case .unreachable, .timeout: .unavailable
+            case .stopped, .canceled, .tooLarge, .other: .other
+            }
+        return StoreError(kind, error.description, remedy: remedy(for: error))
+    }
+
+    private func remedy(for error: HTTPError) -> String {
+        if error.connection == .wrongName, let wrongNameRemedy { return wrongNameRemedy }
+        if error.connection == .timedOut { return thisRuntime.admitConnections }
+        return error.connection?.advice ?? (error.kind == .untrusted ? untrustedRemedy : "")
     }
 
     // MARK: - Downloading

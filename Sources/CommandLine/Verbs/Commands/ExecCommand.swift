@@ -83,9 +83,10 @@ package struct ExecCommand<Source: ClusterSource>: AsyncParsableCommand {
         let cluster = try found.resource()
         let raw = Array(rawArguments().suffix(program.count))
         let call = ExecInvocation(program: program, rawProgram: raw)
+        let displaced = await found.displacedMembers(of: cluster)
         try await found.execute(
             call,
-            at: try call.clientURLs(of: cluster, member: member),
+            at: try call.clientURLs(of: cluster, member: member, without: displaced),
             of: cluster
         )
     }

@@ -16,17 +16,6 @@ package enum ProblemKind: String, Hashable, Sendable, Codable {
     /// A store has no room.
     case full
 
-    // The rest are failed connections.
-
-    case noSuchName
-    case refused
-    case timedOut
-    case unknownCA
-    case wrongName
-    case expired
-    /// The client speaks TLS, and the server does not.
-    case wrongScheme
-
     /// A later release's kind is `unknown`.
     package init(from decoder: any Decoder) throws {
         let name = try decoder.singleValueContainer().decode(String.self)

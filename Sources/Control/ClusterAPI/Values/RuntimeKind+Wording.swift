@@ -49,6 +49,13 @@ extension RuntimeKind {
             : "spec.backup.serviceAccountName"
     }
 
+    /// After a connection has timed out.
+    package var admitConnections: String {
+        self == .machine
+            ? "check that no firewall drops connections to that port"
+            : "check that NetworkPolicies allow that port (see spec.networkPolicy)"
+    }
+
     // MARK: - Advice about disks
 
     package var freeSpace: String {

@@ -56,16 +56,34 @@ package struct MemberLog {
         }
     }
 
+    /// If a tool such as logrotate has renamed or deleted a running member's log, moves what the
+    /// member has written there to the log's path. No engine can reopen its standard error.
+    package func reclaim(from processID: Int32) throws(OperatorError) {
+        guard disk is FileDisk else { return }
+        let held = "/proc/\(processID)/fd/2"
+        try onDisk { () throws(DiskError) in
+            guard let open = try disk.status(held), open.size > 0 else { return }
+            let named = try disk.status(path)
+            guard named?.inode != open.inode || named?.device != open.device else { return }
+            let source = try disk.open(held, .write)
+            defer { source.close() }
+            try copy(source, to: path)
+            try source.truncate(to: 0)
+        }
+    }
+
+    /// Appends to the file at `path`.
     private func copy(_ source: any DiskFile, to path: String) throws(DiskError) {
-        let copy = try disk.open(path, .create)
+        let copy = try disk.open(path, .createOrOpen)
         defer { copy.close() }
+        let end = try copy.size()
         // A member may have run for weeks without an operator, so copy only the end of its log.
         let start = max(0, try source.size() - MemberLog.maxCopiedBytes)
         var offset = start
         while true {
             let piece = try source.read(at: offset, count: 1 << 20)
             if piece.isEmpty { return }
-            try copy.write(piece, at: offset - start)
+            try copy.write(piece, at: end + offset - start)
             offset += Int64(piece.count)
         }
     }

@@ -271,18 +271,20 @@ extension StateDirectory {
         throws(OperatorError)
     {
         guard disk is FileDisk, !isInWorkPod else { return }
-        // An operator may work in a directory that another user has made for it.
-        let isClosed = unsafe access(path, X_OK) != 0
-        guard let owner = owner(of: isClosed ? path : path + "/clusters"),
-            owner != effectiveUser()
-        else { return }
-        let asOwner =
-            "run the command as the owner (`sudo -u '#\(owner)' ...`), or use another --state-dir"
-        throw OperatorError(
-            .refused,
-            "owned by user \(owner), but this process runs as user \(effectiveUser())",
-            at: absolutePath(path),
-            remedy: RuntimeKind.current == .machine ? asOwner : RuntimeKind.current.grantAccess
-        )
+        let (root, user) = (absolutePath(path), effectiveUser())
+        // Another user may have made the directory for the operator, but root must not fill one.
+        let isChecked = unsafe user == 0 || access(root, X_OK) != 0
+        for checked in (isChecked ? [root] : []) + [root + "/clusters"] {
+            guard let owner = owner(of: checked), owner != user else { continue }
+            let asOwner = "run the command as the owner (`sudo -u '#\(owner)' ...`)"
+            let reclaim = "run `sudo chown -R \(user):\(getegid()) \((root + "/").shellQuoted)`"
+            let remedy = owner == 0 ? "if this user is to run the operator, \(reclaim)" : asOwner
+            throw OperatorError(
+                .refused,
+                "owned by user \(owner), but this process runs as user \(user)",
+                at: checked,
+                remedy: RuntimeKind.current == .machine ? remedy : RuntimeKind.current.grantAccess
+            )
+        }
     }
 }

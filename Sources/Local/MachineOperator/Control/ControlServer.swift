@@ -79,11 +79,14 @@ struct ControlServer {
     /// /tmp.
     private func checkDirectory() throws(OperatorError) {
         guard owner(of: path.parent) != effectiveUser() else { return }
+        let isState = owner(of: path.parent + "/clusters") != nil
         throw OperatorError(
             .control,
             "cannot listen for commands: the directory belongs to another user",
             at: path.parent,
-            remedy: "remove it, or use a --state-dir with a shorter path"
+            remedy: isState
+                ? "run `sudo chown \(effectiveUser()) \(path.parent.shellQuoted)`"
+                : "remove it, or use a --state-dir with a shorter path"
         )
     }
 

@@ -34,17 +34,21 @@ extension LocalClusters: RolloutSource {
         }
     }
 
-    /// Gives a running operator a few seconds to read a new spec file.
+    /// Gives an operator a few seconds to start, and to read a new spec file.
     private func awaitCreation(of name: ClusterName, deadline: ContinuousClock.Instant?)
         async throws
     {
-        let directory = try state.open()
         let limit = ContinuousClock.now + .seconds(6)
-        let end = min(limit, deadline ?? limit)
+        let (started, end) = (limit - .seconds(4), min(limit, deadline ?? limit))
+        // A first run also creates the state directory.
+        while ContinuousClock.now < min(started, end), (try? state.open())?.manager == nil {
+            try await Task.sleep(for: .milliseconds(100))
+        }
+        let directory = try state.open()
         while ContinuousClock.now < end, try directory.cluster(name).resource() == nil {
             let presence = OperatorPresence(directory, asking: true)
             let isRejected = presence.rejections.contains { $0.cluster == name }
-            guard presence.state == .working, !isRejected else { return }
+            guard presence.state != .absent, !isRejected else { return }
             try await Task.sleep(for: .milliseconds(200))
         }
     }

@@ -5,6 +5,7 @@ import ClusterModel
 import Controller
 import Libc
 import MachineOperator
+import NIOPosix
 import ProcessesAndFiles
 import Verbs
 
@@ -77,7 +78,32 @@ struct LocalCluster: ClusterHandle {
         of cluster: EtcdCluster,
         _ body: (_ urls: [String], ClusterAccess) async throws -> Void
     ) async throws {
-        try await body(members.map(\.clientURL), files.access)
+        let displaced = await displacedMembers(of: cluster)
+        let urls = members.filter { !displaced.contains($0) }.map(\.clientURL)
+        if urls.isEmpty, let first = displaced.first {
+            throw CommandFailure(.unsafe, first.displacement, remedy: "stop that server")
+        }
+        try await body(urls, files.access)
+    }
+
+    /// While a member is down, any program can take its port.
+    func displacedMembers(of cluster: EtcdCluster) async -> [MemberStatus] {
+        guard cluster.spec.external == nil, let status = cluster.status else { return [] }
+        let doubtful = status.members.filter {
+            $0.health != .healthy || $0.processID.map(processExists) == false
+        }
+        guard !doubtful.isEmpty else { return [] }
+        let group = MultiThreadedEventLoopGroup.singleton
+        let servers = EtcdMembers(group: group, access: files.access)
+        let probes = await servers.look(at: doubtful.map(\.clientURL)).map(\.probe)
+        await servers.close()
+        let mayHaveGuests = cluster.spec.adoption != ClusterSpec().adoption
+        return zip(doubtful, probes).filter { member, probe in
+            if let found = probe.clusterID, let own = status.clusterID, found != own { return true }
+            // Only adopted members run without a process of the operator's.
+            let isDown = member.processID.map { !processExists($0) } ?? !mayHaveGuests
+            return isDown && probe.verdict != .unreachable && probe.verdict != .unknown
+        }.map(\.0)
     }
 
     func podFinder() -> (_ address: String) throws -> String? { { _ in nil } }

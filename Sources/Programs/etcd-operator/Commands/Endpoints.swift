@@ -1,7 +1,7 @@
 import ArgumentParser
 import Verbs
 
-struct Endpoints: ParsableCommand {
+struct Endpoints: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Print a cluster's client URLs.",
         discussion: """
@@ -25,9 +25,13 @@ struct Endpoints: ParsableCommand {
         if !words.isEmpty { _ = try ResourceKind.name(in: words) }
     }
 
-    func run() throws {
+    func run() async throws {
         let directory = try state.open()
-        let cluster = try directory.resource(directory.cluster(named: words, namespace))
+        let found = try LocalCluster(directory.cluster(named: words, namespace), in: directory)
+        let cluster = found.resource()
+        for member in await found.displacedMembers(of: cluster) {
+            Terminal.standardError.write("warning: \(member.displacement)\n")
+        }
         let endpoints = try cluster.publishedEndpoints()
         Terminal.standardOutput.write(endpoints.joined(separator: ",") + "\n")
     }
