@@ -54,6 +54,7 @@ let programs: [Target] = [
             "ClusterAPI", "ClusterModel", "Controller", "DiskIO", "Essentials", "HostAdapters",
             "KubectlPlugin", "KubernetesAPI", "KubernetesRuntime", "Libc", "MachineOperator",
             "OperatorMetrics", "ProcessesAndFiles", "Rules", "Verbs", "YAML", logging, arguments,
+            nioPosix,
         ]
     ),
     .executableTarget(name: "kubectl-etcd_operator", dependencies: ["KubectlPlugin"]),
@@ -244,9 +245,9 @@ let libraries: [Target] = [
     .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
-        dependencies: ["Essentials", "EtcdProto", "GRPC", "TLS", protobuf, nioCore]
+        dependencies: ["Encoding", "Essentials", "EtcdProto", "GRPC", "TLS", protobuf, nioCore]
     ),
-    .target(name: "EtcdProto", dependencies: [protobuf], exclude: ["Protos"]),
+    .target(name: "EtcdProto", dependencies: ["Encoding", protobuf], exclude: ["Protos"]),
     .target(
         name: "GRPC",
         dependencies: [

@@ -31,6 +31,7 @@ import Testing
         *" get etcdclusters.etcd-operator.dev -o json")
             echo '{"items": [{"metadata": {"name": "db", "namespace": "shop"},
                 "spec": {"backup": {"store": {"pvc": {"claimName": "backups"}}}}}]}' ;;
+        *" get pod/"*"-work "*) echo '{"status": {"phase": "Running"}}' ;;
         *" get pods --selector"*) echo '{"items": [{"metadata": {"name": "leaky-0"}}]}' ;;
         *" logs leaky-0 "*) cat "$0.pod" ;;
         *" --output=json") echo forbidden >&2; exit 1 ;;

@@ -93,6 +93,7 @@ private struct WatchedMember: JobClient {
 
     func watch(
         from revision: Int64,
+        inFragments: Bool,
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError) {
         var response = WatchResponse()

@@ -4,11 +4,11 @@ package import ClusterAPI
 extension BackupSeries {
     /// Marks a backup for deletion in a day. Until then, `restoreDeleted` undoes this.
     package func delete(_ backup: Backup) throws(StoreError) {
-        _ = try store.create(backup.tombstoneName, [])
+        try addDeletionMark(backup.tombstoneName)
     }
 
     package func restoreDeleted(_ backup: Backup) throws(StoreError) {
-        try store.remove(backup.tombstoneName)
+        try removeMark(backup.tombstoneName)
     }
 
     /// Marks or unmarks a backup that the store does not return. It may be intact, so it has the
@@ -22,17 +22,22 @@ extension BackupSeries {
         else { return false }
         if isDeleted { try contents.checkChangeable(name) }
         let mark = "\(folder)/\(backup.timelineName)/\(name).deleted"
-        if isDeleted { _ = try store.create(mark, []) } else { try store.remove(mark) }
+        if isDeleted { try addDeletionMark(mark) } else { try removeMark(mark) }
         return true
     }
 
-    /// The store's own time, from an empty object that even a full store takes. Nil if the listing
-    /// does not show that object yet.
+    /// The store's own time, from an empty object, or from a full store's refusal of it. Nil if
+    /// the listing does not show that object yet.
     ///
     /// - Parameter name: Sorts after the names of earlier calls.
     package func readClock(name: String) throws(StoreError) -> Timestamp? {
         let own = "\(folder)/clock-\(name)"
-        _ = try store.create(own, [])
+        do throws(StoreError) {
+            _ = try store.create(own, [])
+        } catch {
+            guard error.kind == .full, let time = error.storeTime else { throw error }
+            return time
+        }
         let all = try store.list(folder, startingWith: "clock-")
         for object in all {
             do throws(StoreError) {
@@ -93,7 +98,7 @@ extension BackupSeries {
         // for longer than the backup. Later runs retry a refused deletion.
         for mark in marks where failures.last?.kind != .unavailable {
             do throws(StoreError) {
-                try store.remove(mark)
+                try removeMark(mark)
             } catch {
                 if error.kind == .unavailable { failures.append(error) }
             }

@@ -34,6 +34,9 @@ package struct BackupSeries {
     /// Another cluster is restored from these backups, so advice must not restore `cluster`.
     package var isReadForClone = false
 
+    /// Nil without a cluster directory. A full store's refusal of a mark is then an error.
+    package var refusedMarks: RefusedMarks?
+
     private(set) var preferred = PreferredStore()
 
     static let manifestLimit = 1 << 20
@@ -59,7 +62,7 @@ package struct BackupSeries {
             secondary: secondary.map(wrap),
             now: now
         )
-        (view.hasKey, view.preferred) = (hasKey, preferred)
+        (view.hasKey, view.preferred, view.refusedMarks) = (hasKey, preferred, refusedMarks)
         return view
     }
 
@@ -242,6 +245,13 @@ package struct BackupSeries {
         var marked: Set<String> = []
         let archived = Set(objects.filter(\.isArchived).map(\.name))
         var outages = 0
+        for (mark, time) in try refusedMarks?.all(in: store.place) ?? [:] {
+            let stem = mark.dropLast(".deleted".count)
+            guard sizes["\(stem).json"] != nil, let name = stem.split(separator: "/").last else {
+                continue
+            }
+            contents.deleted[String(name)] = time
+        }
         for object in objects {
             let parts = object.name.split(separator: "/")
             guard parts.count == 4, let last = parts.last else { continue }

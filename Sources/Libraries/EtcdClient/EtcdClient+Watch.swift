@@ -1,3 +1,4 @@
+import Encoding
 import Essentials
 package import EtcdProto
 package import GRPC
@@ -41,9 +42,15 @@ extension EtcdClient {
 package struct WatchCursor: Sendable {
     /// The first revision that has not arrived completely.
     package private(set) var revision: Int64
-    package private(set) var needsFragments = false
+    package private(set) var needsFragments: Bool
+    private let keepsFragments: Bool
 
-    package init(from revision: Int64) { self.revision = revision }
+    /// - Parameter keepsFragments: For `etcd-member`, which builds them in linear time.
+    package init(from revision: Int64, keepsFragments: Bool = false) {
+        self.revision = revision
+        self.keepsFragments = keepsFragments
+        needsFragments = keepsFragments
+    }
 
     /// Returns true if the watch has caught up, and should be reopened without fragments.
     package mutating func advance(past responses: [WatchResponse]) -> Bool {
@@ -51,7 +58,7 @@ package struct WatchCursor: Sendable {
             let reached = last.events.last?.kv.modRevision
         else { return false }
         revision = reached + 1
-        guard needsFragments, reached >= last.header.revision else { return false }
+        guard needsFragments, !keepsFragments, reached >= last.header.revision else { return false }
         needsFragments = false
         return true
     }
@@ -70,14 +77,34 @@ package struct WatchStream: Sendable {
     let endpoint: String
     var messages: ClientStream.Messages
 
-    /// Waits for the next response and returns it with any others already received; nil if the
-    /// member closed the watch.
+    private var arrived: ArraySlice<ByteBuffer> = []
+    /// A response without its events, and the bytes that still have some of them.
+    private var large: (head: WatchResponse, rest: ByteBuffer)?
+
+    /// About how much is decoded at once. Decoded, small events take ten times their size.
+    private static let pieceBytes = 256 << 10
+    private static let eventsField: UInt64 = 11
+
+    init(endpoint: String, messages: ClientStream.Messages) {
+        (self.endpoint, self.messages) = (endpoint, messages)
+    }
+
+    /// Waits for the next response and returns it with some others already received; nil if the
+    /// member closed the watch. A large response comes in fragments, even if the member sent none.
     package mutating func next() async -> Result<[WatchResponse]?, EtcdClientError> {
         do throws(GRPCStatus) {
-            guard let batch = try await messages.nextBatch() else { return .success(nil) }
+            if arrived.isEmpty, large == nil {
+                guard let batch = try await messages.nextBatch() else { return .success(nil) }
+                arrived = batch[...]
+            }
             var answers: [WatchResponse] = []
-            answers.reserveCapacity(batch.count)
-            for message in batch {
+            var size = 0
+            while large == nil, size < Self.pieceBytes, let message = arrived.popFirst() {
+                size += message.readableBytes
+                guard message.readableBytes <= Self.pieceBytes else {
+                    large = (try Self.head(of: message), message)
+                    break
+                }
                 let answer: WatchResponse = try decode(Array(message.readableBytesView))
                 // The stream stays open after a cancellation, so the caller would wait forever.
                 if answer.canceled, answer.compactRevision == 0 {
@@ -85,11 +112,44 @@ package struct WatchStream: Sendable {
                 }
                 answers.append(answer)
             }
+            if let fragment = try nextFragment() { answers.append(fragment) }
+            if arrived.isEmpty { arrived = [] }
             return .success(answers)
         } catch {
             return .failure(WatchStream.failure(error, endpoint))
         }
     }
+
+    private static func head(of message: ByteBuffer) throws(GRPCStatus) -> WatchResponse {
+        let bytes = message.readableBytesUInt8Span
+        var scanner = FieldScanner(bytes, 0..<bytes.count)
+        var others: [UInt8] = []
+        while !scanner.isAtEnd {
+            let start = scanner.position
+            guard let field = scanner.next(bytes) else { throw malformed }
+            guard field.number != eventsField else { continue }
+            for offset in start..<scanner.position { others.append(bytes[offset]) }
+        }
+        return try decode(others)
+    }
+
+    private mutating func nextFragment() throws(GRPCStatus) -> WatchResponse? {
+        guard let (head, message) = large else { return nil }
+        let bytes = message.readableBytesUInt8Span
+        var scanner = FieldScanner(bytes, 0..<bytes.count)
+        while !scanner.isAtEnd, scanner.position < Self.pieceBytes {
+            guard scanner.next(bytes) != nil else { throw Self.malformed }
+        }
+        var rest = message
+        let piece: WatchResponse = try decode(rest.readBytes(length: scanner.position) ?? [])
+        large = scanner.isAtEnd ? nil : (head, rest)
+        var fragment = head
+        fragment.events = piece.events
+        fragment.fragment = head.fragment || large != nil
+        return fragment
+    }
+
+    private static let malformed = GRPCStatus(.internalError, "cannot decode a watch response")
 
     static func failure(_ status: GRPCStatus, _ endpoint: String) -> EtcdClientError {
         EtcdClientError(endpoint: endpoint, operation: operation, status: status)

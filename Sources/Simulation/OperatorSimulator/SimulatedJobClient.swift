@@ -58,6 +58,7 @@ private struct SimulatedJobClient: JobClient {
 
     func watch(
         from revision: Int64,
+        inFragments: Bool,
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError) {
         let replica = try members.voter(url)

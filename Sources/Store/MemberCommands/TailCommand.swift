@@ -96,7 +96,7 @@ enum TailCommand {
                 event.type = row.isTombstone ? .delete : .put
                 event.kv = pair
                 event.kv.modRevision = row.revision.main
-                delta.events.append(event)
+                delta.encodedEvents.append(event)
                 size += key.count + value.count
                 return size <= mostBytes
             }
@@ -109,7 +109,7 @@ enum TailCommand {
             let what = "the changes after revision \(start) exceed \(mostBytes >> 20) MiB"
             throw Fatal(.failure, what, remedy: "take a full backup instead")
         }
-        delta.leases = try terms(of: Set(delta.events.map(\.kv.lease)), in: view)
+        delta.leases = try terms(of: Set(delta.encodedEvents.map(\.kv.lease)), in: view)
         return delta
     }
 

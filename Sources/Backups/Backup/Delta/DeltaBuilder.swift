@@ -14,6 +14,8 @@ package struct DeltaBuilder: Sendable {
         case compacted(Int64)
         /// This revision has more changes than a segment can hold.
         case tooLarge(Int64)
+        /// Two jobs died before they had saved this revision.
+        case killed(Int64)
 
         package var description: String {
             switch self {
@@ -25,20 +27,29 @@ package struct DeltaBuilder: Sendable {
                 "revision \(revision) was compacted before it was backed up"
             case .tooLarge(let revision):
                 "revision \(revision) is too large for a delta log segment"
+            case .killed(let revision):
+                "the writer was killed twice at revision \(revision), probably for lack of memory"
             }
         }
+    }
+
+    /// The events of one revision.
+    private struct Changes {
+        var events = EventList()
+        var leases: Set<Int64> = []
     }
 
     private let clusterID: UInt64
     /// The first revision of the next delta.
     package private(set) var first: Int64
-    /// The events of complete revisions, from `first` on.
-    private var events: [Event] = []
-    /// The events of a fragmented response that is still incomplete.
-    private var fragments: [Event] = []
+    /// The complete revisions, from `first` on.
+    private var revisions: [Changes] = []
+    /// The next revision, while further fragments may have more of it.
+    private var open: Changes?
     private var moments: [Moment] = []
     private var terms: [Int64: Int64] = [:]
-    /// The size of the buffered keys and values.
+    private var unknown: Set<Int64> = []
+    /// The encoded size of the complete revisions.
     package private(set) var byteCount = 0
 
     /// - Parameter first: The first revision that is not saved yet.
@@ -48,35 +59,37 @@ package struct DeltaBuilder: Sendable {
     }
 
     /// The last revision that has been received completely.
-    package var last: Int64 { events.last?.kv.modRevision ?? first - 1 }
+    package var last: Int64 { first + Int64(revisions.count) - 1 }
 
     /// The leases whose TTL is not known yet, sorted.
-    package var unknownLeases: [Int64] {
-        Set(events.map(\.kv.lease)).filter { $0 != 0 && terms[$0] == nil }.sorted()
-    }
+    package var unknownLeases: [Int64] { unknown.sorted() }
+
+    package var hasUnknownLeases: Bool { !unknown.isEmpty }
 
     package mutating func add(_ answer: WatchResponse) throws(Discontinuity) {
         guard answer.header.clusterID == clusterID else { throw .foreign(answer.header.clusterID) }
         if answer.compactRevision != 0 { throw .compacted(first) }
-        fragments += answer.events
-        // One response may cover a thousand revisions, of which only the last can be incomplete.
-        let newest = fragments.last?.kv.modRevision
-        let before = fragments.lastIndex { $0.kv.modRevision != newest }.map { $0 + 1 } ?? 0
-        let count = answer.fragment ? before : fragments.count
-        var previous = last
-        for (position, event) in fragments[..<count].enumerated() {
-            let revision = event.kv.modRevision
+        for event in answer.events {
+            let (revision, lease) = (event.kv.modRevision, event.kv.lease)
             // Several events may share a revision, but they all arrive together.
-            guard revision == previous + 1 || position > 0 && revision == previous else {
-                throw .gap(expected: previous + 1, found: revision)
-            }
-            previous = revision
-            byteCount += event.kv.key.count + event.kv.value.count
+            if revision != last + 1 { closeRevision() }
+            guard revision == last + 1 else { throw .gap(expected: last + 1, found: revision) }
+            if open == nil { open = Changes() }
+            open?.events.append(event)
+            if lease != 0 { open?.leases.insert(lease) }
         }
-        events += fragments[..<count]
-        fragments.removeFirst(count)
-        let size = fragments.reduce(0) { $0 + DeltaBuilder.size(of: $1) }
-        guard size <= DeltaBuilder.maxRevisionBytes else { throw .tooLarge(last + 1) }
+        guard open?.events.byteCount ?? 0 <= DeltaBuilder.maxRevisionBytes else {
+            throw .tooLarge(last + 1)
+        }
+        // One response may cover a thousand revisions, of which only the last can be incomplete.
+        if !answer.fragment { closeRevision() }
+    }
+
+    private mutating func closeRevision() {
+        guard let changes = open.take() else { return }
+        revisions.append(changes)
+        byteCount += changes.events.byteCount
+        for lease in changes.leases where terms[lease] == nil { unknown.insert(lease) }
     }
 
     /// Records a linearizable read.
@@ -89,13 +102,17 @@ package struct DeltaBuilder: Sendable {
         moments.append(moment)
     }
 
-    package mutating func add(_ term: LeaseTerm) { terms[term.id] = term.ttl }
+    package mutating func add(_ term: LeaseTerm) {
+        terms[term.id] = term.ttl
+        unknown.remove(term.id)
+    }
 
     /// Lets `cut` return every complete revision, although no further read or TTL will come.
     ///
     /// - Parameter time: In milliseconds; all events had arrived by then.
     package mutating func finish(at time: Int64, leaseTTL: Int64) {
-        for lease in unknownLeases { terms[lease] = leaseTTL }
+        for lease in unknown { terms[lease] = leaseTTL }
+        unknown = []
         // The cluster had at most `last` when that read began, and at least `last` at `time`.
         guard let index = moments.lastIndex(where: { $0.revision <= last }),
             moments[index].revision < last
@@ -105,14 +122,9 @@ package struct DeltaBuilder: Sendable {
         moments = moments[...index] + [end]
     }
 
-    /// Bytes of keys and values in one delta, unless a single revision has more.
+    /// Bytes of events in one delta, unless a single revision has more.
     private static let maxBytes = 32 << 20
     private static let maxRevisionBytes = 128 << 20
-
-    /// The approximate size of an event, in memory and on the wire.
-    private static func size(of event: Event) -> Int {
-        event.kv.key.count + event.kv.value.count + 64
-    }
 
     /// Removes and returns the events up to the newest read whose revision has arrived, or a prefix
     /// of them if they are too large. Nil if there is nothing new.
@@ -122,16 +134,15 @@ package struct DeltaBuilder: Sendable {
         // The watch is still catching up, and has not reached the revision of any read.
         if target < first, byteCount > DeltaBuilder.maxBytes { target = last }
         // A key with a lease is saved only together with the lease's TTL.
-        let unknown = events.first { $0.kv.lease != 0 && terms[$0.kv.lease] == nil }
-        if let revision = unknown?.kv.modRevision { target = min(target, revision - 1) }
+        if let waiting = revisions.firstIndex(where: { !$0.leases.isDisjoint(with: unknown) }) {
+            target = min(target, first + Int64(waiting) - 1)
+        }
         guard target >= first else { return nil }
         var size = 0
-        for event in events {
-            let revision = event.kv.modRevision
-            size += event.kv.key.count + event.kv.value.count
-            if revision > target { break }
-            if size > DeltaBuilder.maxBytes, revision > first {
-                target = revision - 1
+        for (position, changes) in revisions[...Int(target - first)].enumerated() {
+            size += changes.events.byteCount
+            if size > DeltaBuilder.maxBytes, position > 0 {
+                target = first + Int64(position) - 1
                 break
             }
         }
@@ -144,21 +155,25 @@ package struct DeltaBuilder: Sendable {
         delta.first = first
         delta.last = target
         delta.moments = Array(moments[...end])
-        let count = events.firstIndex { $0.kv.modRevision > delta.last } ?? events.count
-        delta.events = Array(events[..<count])
-        delta.leases = Set(delta.events.map(\.kv.lease)).sorted().compactMap { id in
+        let count = Int(target - first) + 1
+        var leases: Set<Int64> = []
+        for changes in revisions[..<count] {
+            delta.encodedEvents.append(contentsOf: changes.events)
+            leases.formUnion(changes.leases)
+        }
+        delta.leases = leases.sorted().compactMap { id in
             guard let ttl = terms[id] else { return nil }
             var term = LeaseTerm()
             term.id = id
             term.ttl = ttl
             return term
         }
-        events.removeFirst(count)
+        revisions.removeFirst(count)
         // The next segment starts with the last read that preceded all of its changes.
         moments.removeFirst(end)
         first = delta.last + 1
-        byteCount = events.reduce(0) { $0 + $1.kv.key.count + $1.kv.value.count }
-        let present = Set(events.map(\.kv.lease))
+        byteCount -= delta.encodedEvents.byteCount
+        let present = Set(revisions.flatMap(\.leases))
         terms = terms.filter { present.contains($0.key) }
         return delta
     }

@@ -48,11 +48,23 @@ package struct DeltaObject: Hashable, Sendable {
         timelineName: String,
         isSealed: Bool
     ) {
+        let pieces = [content[...]]
+        self.init(delta, pieces, after: previous, timelineName: timelineName, isSealed: isSealed)
+    }
+
+    /// - Parameter pieces: From `Delta.pieces`.
+    package init(
+        _ delta: Delta,
+        _ pieces: [ArraySlice<UInt8>],
+        after previous: String,
+        timelineName: String,
+        isSealed: Bool
+    ) {
         self.timelineName = timelineName
         first = delta.first
         last = delta.last
         milliseconds = delta.moments.last?.ended ?? 0
-        digest = DeltaObject.digest(of: content)
+        digest = DeltaObject.digest(ofPieces: pieces)
         guard let before = UInt64(previous, radix: 16) else {
             fatalError("\(previous) is not the hash of a segment")
         }
@@ -116,14 +128,30 @@ package struct DeltaObject: Hashable, Sendable {
         return String(repeating: "0", count: 19 - text.count) + text
     }
 
-    static func digest(of content: [UInt8]) -> UInt64 {
-        SHA256.hash(data: content).prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+    static func digest(of content: [UInt8]) -> UInt64 { digest(ofPieces: [content[...]]) }
+
+    private static func digest(ofPieces pieces: [ArraySlice<UInt8>]) -> UInt64 {
+        var hash = SHA256()
+        for piece in pieces { hash.update(data: piece) }
+        return hash.finalize().prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
     }
 
     /// Compresses the segment's content, and encrypts it if there is a key.
     package func pack(_ content: [UInt8], _ ring: KeyRing, of cluster: ClusterName) -> [UInt8] {
+        pack(pieces: [content[...]], ring, of: cluster)
+    }
+
+    package func pack(pieces: [ArraySlice<UInt8>], _ ring: KeyRing, of cluster: ClusterName)
+        -> [UInt8]
+    {
         var packed: [UInt8] = []
-        Compressor().add(content, isLast: true) { piece in packed.append(contentsOf: piece) }
+        let compressor = Compressor()
+        // zstd sizes its tables for the input if it gets all of that at once.
+        let isSmall = pieces.reduce(0) { $0 + $1.count } <= 1 << 20
+        let inputs = isSmall ? [ArraySlice(pieces.joined())] : pieces
+        for (position, input) in inputs.enumerated() {
+            compressor.add(Array(input), isLast: position == inputs.count - 1) { packed += $0 }
+        }
         guard isSealed, let key = ring.keys.first else { return packed }
         return seal(packed, key, of: cluster)
     }
@@ -293,6 +321,8 @@ extension BackupSeries {
         var content: [UInt8] = []
         let decompressor = Decompressor()
         try decompressor.add(packed) { bytes throws(StoreError) in
+            // Untouched pages take no memory, whereas growing would copy.
+            if content.count > 4 << 20 { content.reserveCapacity(BackupSeries.maxDeltaBytes) }
             content += bytes
             guard content.count <= BackupSeries.maxDeltaBytes else {
                 throw StoreError(.damaged, "the decompressed data is larger than expected")

@@ -1,7 +1,6 @@
 import Cryptography
 package import EtcdProto
 import FoundationEssentials
-import SwiftProtobuf
 
 /// Checksums of the last revisions in a delta log. A cluster whose disks were reverted uses the
 /// same revisions again, for other changes.
@@ -64,7 +63,8 @@ extension Delta {
 
     fileprivate func changes(from start: Int64, to end: Int64) -> [LogTail.Change] {
         var found = Array(repeating: LogTail.Change(), count: Int(max(0, end - start + 1)))
-        for event in events where start <= event.kv.modRevision && event.kv.modRevision <= end {
+        for event in encodedEvents {
+            guard start <= event.kv.modRevision, event.kv.modRevision <= end else { continue }
             found[Int(event.kv.modRevision - start)].add(event)
         }
         return found

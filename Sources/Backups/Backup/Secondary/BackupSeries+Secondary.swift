@@ -16,7 +16,7 @@ extension BackupSeries {
         guard let secondary else { return [self] }
         return [store, secondary].map { store in
             var copy = BackupSeries(of: cluster, in: store, now: now)
-            copy.hasKey = hasKey
+            (copy.hasKey, copy.refusedMarks) = (hasKey, refusedMarks)
             return copy
         }
     }

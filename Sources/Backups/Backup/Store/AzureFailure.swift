@@ -50,6 +50,12 @@ struct AzureFailure: ServiceFailure {
                 "\(location): the blob is archived and must be rehydrated first",
                 remedy: "run `az storage blob set-tier --tier Hot` on it and wait for the change"
             )
+        case ("SnapshotsPresent", _):
+            return StoreError(
+                .denied,
+                "\(location): the blob has snapshots, so it cannot be deleted",
+                remedy: "run `az storage blob delete --delete-snapshots only` on it"
+            )
         case ("ContainerNotFound", _), ("ContainerBeingDeleted", _):
             return StoreError(
                 .misconfigured,

@@ -93,6 +93,8 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     package let description: String
     /// Nil if `kind` says all that is known.
     package let cause: ProblemKind?
+    /// When a full store refused a write, by its own clock.
+    package var storeTime: Timestamp?
 
     package init(_ kind: Kind, _ what: String, remedy: String = "", cause: ProblemKind? = nil) {
         self.kind = kind
@@ -109,7 +111,11 @@ package struct StoreError: Error, Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The same error in other words.
-    package func saying(_ what: String) -> StoreError { StoreError(kind, what, cause: cause) }
+    package func saying(_ what: String) -> StoreError {
+        var error = StoreError(kind, what, cause: cause)
+        error.storeTime = storeTime
+        return error
+    }
 
     /// This error prefixed with the store's location, unless it already mentions it.
     package func naming(_ place: String) -> StoreError {

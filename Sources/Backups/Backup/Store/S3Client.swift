@@ -107,6 +107,13 @@ final class S3Client {
     private func url(of name: String?) throws(StoreError) -> String {
         let bucket = configuration.bucket
         let key = prefix.key(name ?? "")
+        guard !bucket.hasSuffix("--x-s3") else {
+            throw StoreError(
+                .misconfigured,
+                "\(bucket) is a directory bucket (S3 Express One Zone), which is not supported",
+                remedy: "use a general purpose bucket"
+            )
+        }
         // Validation rejects these too, but not in a spec that an earlier release stored.
         guard ClusterSpec.Backup.S3.isBucketName(bucket), !ClusterSpec.Backup.S3.hasDotSegment(key)
         else {

@@ -58,7 +58,11 @@ final class StoreConnection<Failure: ServiceFailure> {
     }
 
     func failure(_ response: HTTPResponse, _ name: String?) -> StoreError {
-        Failure(response).error(in: place, object: name)
+        var error = Failure(response).error(in: place, object: name)
+        if error.kind == .full {
+            error.storeTime = response.headers["date"].flatMap { Timestamp(httpDate: $0) }
+        }
+        return error
     }
 
     // MARK: - Sending

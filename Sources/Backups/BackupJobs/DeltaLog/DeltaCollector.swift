@@ -26,6 +26,7 @@ actor DeltaCollector {
     func cut() -> Delta? { builder.cut() }
 
     var unknownLeases: [Int64] { builder.unknownLeases }
+    var hasUnknownLeases: Bool { builder.hasUnknownLeases }
     var byteCount: Int64 { Int64(builder.byteCount) }
     /// The last revision that has been received completely.
     var received: Int64 { builder.last }

@@ -125,9 +125,13 @@ package struct DeltaJob: Sendable {
                 isSuperseded: isSuperseded
             )
             interrupted = nil
-            let end = await session.run()
+            let end = try await run(session, from: starts[0], on: client, record)
             var present: Int64?
-            if case .flaw(.compacted) = end { present = try? await client.readHeader().revision }
+            switch end {
+            case .flaw(.compacted), .flaw(.killed), .flaw(.tooLarge):
+                present = try? await client.readHeader().revision
+            default: break
+            }
             await client.close()
             switch end {
             case .lost(let next, let why):
@@ -161,6 +165,22 @@ package struct DeltaJob: Sendable {
             case .changed: return try cluster.announceEndOfLog(of: record, writer.fence)
             }
         }
+    }
+
+    private func run(
+        _ session: DeltaSession,
+        from start: Int64,
+        on client: any JobClient,
+        _ record: ClusterRecord
+    ) async throws(OperatorError) -> DeltaSession.End {
+        // A job that dies while it has nothing to receive has another cause.
+        guard let present = try? await client.readHeader().revision, present >= start else {
+            return await session.run()
+        }
+        let deaths = try directory.noteAttempt(at: start, of: record.timelineName)
+        let end = deaths >= 2 ? .flaw(.killed(start)) : await session.run()
+        try directory.forgetAttempts()
+        return end
     }
 
     private static let queueFull = OperatorError(

@@ -26,6 +26,7 @@ struct DeltaSession: Sendable {
     private let isSuperseded: @Sendable () -> Bool
     private let uploadDue = WakeSignal()
     private let usersChanged = WakeSignal()
+    private let leasesArrived = WakeSignal()
     private let copyUsers: @Sendable () async throws(OperatorError) -> Void
 
     /// - Parameter start: The first revision to watch.
@@ -57,6 +58,7 @@ struct DeltaSession: Sendable {
             group.addTask { await save() }
             group.addTask { await send() }
             group.addTask { await saveUsers() }
+            group.addTask { await askForTTLs() }
             var end = await group.next() ?? .changed
             group.cancelAll()
             // A failed write is reported even if another task ended first.
@@ -84,7 +86,7 @@ struct DeltaSession: Sendable {
     }
 
     /// The limit on bytes received but not yet persisted; further changes wait in the member.
-    private static let maxBufferedBytes: Int64 = 128 << 20
+    private static let maxBufferedBytes: Int64 = 40 << 20
     /// Waking up for every change costs more than handling it, so changes gather for this long.
     private static let batchPause = Duration.milliseconds(50)
     /// No pause follows a batch of this many bytes, because the watch may be behind.
@@ -93,15 +95,22 @@ struct DeltaSession: Sendable {
     /// Seconds. A lease that has already expired gets a short TTL, so that it expires again soon.
     static let endedLeaseTTL: Int64 = 5
 
+    private var hasOnlyEmbeddedMembers: Bool {
+        record.applied.spec.isEmbedded && record.accepted.spec.isEmbedded && !record.isExternal
+            && !record.activity.isAdopting
+    }
+
     private func watch() async -> End {
         var why = "the member closed the watch"
         var flaw: DeltaBuilder.Discontinuity?
         do throws(MemberError) {
-            try await client.watch(from: start) { responses in
+            try await client.watch(from: start, inFragments: hasOnlyEmbeddedMembers) { responses in
                 let before = await collector.byteCount
                 flaw = await collector.add(responses)
                 if flaw != nil { return false }
-                if await collector.byteCount - before < DeltaSession.smallBatch {
+                if await collector.hasUnknownLeases { leasesArrived.ring() }
+                let isWhole = responses.last?.fragment != true
+                if isWhole, await collector.byteCount - before < DeltaSession.smallBatch {
                     await host.sleep(DeltaSession.batchPause, nil)
                 }
                 while await collector.byteCount > DeltaSession.maxBufferedBytes, !Task.isCancelled {
@@ -124,6 +133,7 @@ struct DeltaSession: Sendable {
         var last = host.clocks.monotonicNow()
         var answered = last
         var term: UInt64 = 0
+        let directory = LogDirectory(of: cluster.backups)
         do throws(OperatorError) {
             try writer.tell()
             while !Task.isCancelled {
@@ -148,12 +158,11 @@ struct DeltaSession: Sendable {
                 if read == nil, host.clocks.monotonicNow() - answered >= timeout {
                     return .lost(await collector.saved + 1, "the member does not respond to reads")
                 }
-                for lease in await collector.unknownLeases {
-                    // A member that does not respond would delay the segment for each lease.
-                    guard await ask(about: lease) else { break }
-                }
                 let size = await collector.byteCount
-                if isLast || size >= spec.flushSize.bytes
+                // A large revision can still kill this job while it is saved.
+                let isPast = await collector.received >= start && size < 4 << 20
+                if isPast { try directory.forgetAttempts() }
+                if isLast || size >= min(spec.flushSize.bytes, DeltaSession.maxBufferedBytes)
                     || host.clocks.monotonicNow() - last >= spec.flushInterval
                 {
                     // If the key has been removed, these changes may follow an unencrypted full
@@ -167,6 +176,7 @@ struct DeltaSession: Sendable {
                     for var delta in deltas {
                         delta.authRevision = authRevision ?? writer.unknownAuthRevision
                         try writer.add(delta)
+                        try directory.forgetAttempts()
                     }
                     note(authRevision, after: read)
                     if !deltas.isEmpty { uploadDue.ring() }
@@ -248,10 +258,10 @@ struct DeltaSession: Sendable {
     }
 
     /// A segment ends at a read whose revision has arrived, so changes that are still gathering
-    /// would delay it until the next flush.
+    /// would delay it until the next flush. So would TTLs that are about to arrive.
     private func waitForWatch(toReach revision: Int64) async {
         for _ in 0..<3 {
-            if await collector.received >= revision { return }
+            if await collector.received >= revision, await !collector.hasUnknownLeases { return }
             await host.sleep(DeltaSession.batchPause, nil)
         }
     }
@@ -288,6 +298,32 @@ struct DeltaSession: Sendable {
         defer { term = header.raftTerm }
         return ClusterRead(moment: moment, term: term)
     }
+
+    /// Asks for the TTLs of new leases. A flush saves the changes before the first unknown one.
+    private func askForTTLs() async -> End {
+        while !Task.isCancelled {
+            var leases = await collector.unknownLeases[...]
+            let isIdle = leases.isEmpty
+            let hasFailed = await withTaskGroup(of: Bool.self) { group in
+                var (running, hasFailed) = (0, false)
+                while !hasFailed, let lease = leases.popFirst() {
+                    group.addTask { await ask(about: lease) }
+                    running += 1
+                    if running >= DeltaSession.maxTTLRequests {
+                        hasFailed = await group.next() != true
+                    }
+                }
+                for await isAnswered in group where !isAnswered { hasFailed = true }
+                return hasFailed
+            }
+            if hasFailed { await host.sleep(.seconds(1), nil) }
+            if isIdle { await host.sleep(.seconds(60), leasesArrived) }
+        }
+        return .changed
+    }
+
+    /// At 20 ms each, that is 5,000 a second.
+    private static let maxTTLRequests = 100
 
     /// Records a lease's TTL. Returns false if the member does not respond.
     private func ask(about lease: Int64) async -> Bool {

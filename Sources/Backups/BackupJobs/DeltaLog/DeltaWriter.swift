@@ -186,16 +186,16 @@ final class DeltaWriter: Sendable {
         if !isOnlyCopy { try checkRoom() }
         try onDisk { () throws(DiskError) in try directory.extendTail(of: timelineName, with: delta)
         }
-        let content = try delta.encoded()
+        let pieces = try delta.encodedPieces()
         let ring = try spec.keyRing()
         let part = DeltaObject(
             delta,
-            content: content,
+            pieces,
             after: state.withLock(\.previous),
             timelineName: timelineName,
             isSealed: ring.sealingKey != nil
         )
-        let packed = part.pack(content, ring, of: cluster)
+        let packed = part.pack(pieces: pieces, ring, of: cluster)
         try onDisk { () throws(DiskError) in try directory.add(part, packed) }
         state.withLock { state in
             (state.previous, state.seen.saved) = (part.hash, part.last)

@@ -70,7 +70,7 @@ extension LogTail {
         var result = WatchResult.failed(MemberError(.unclear, "the member closed the watch"))
         var reached: Int64 = 0
         do throws(MemberError) {
-            try await client.watch(from: start) { responses in
+            try await client.watch(from: start, inFragments: false) { responses in
                 for response in responses {
                     if response.compactRevision != 0 {
                         result = .compacted(response.compactRevision)

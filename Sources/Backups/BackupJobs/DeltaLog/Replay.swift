@@ -130,9 +130,13 @@ struct Replay {
 }
 
 extension Delta {
-    func encoded() throws(OperatorError) -> [UInt8] {
+    func encoded() throws(OperatorError) -> [UInt8] { try encoding(by: serializedBytes) }
+
+    func encodedPieces() throws(OperatorError) -> [ArraySlice<UInt8>] { try encoding(by: pieces) }
+
+    private func encoding<Bytes>(by encode: () throws -> Bytes) throws(OperatorError) -> Bytes {
         do {
-            return try serializedBytes()
+            return try encode()
         } catch {
             throw OperatorError(.process, "cannot encode a delta log segment: \(error)")
         }

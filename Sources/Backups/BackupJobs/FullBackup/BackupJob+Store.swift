@@ -122,12 +122,13 @@ extension BackupJob {
         succession.change = LogDirectory(of: directory).observation()?.timelinesChange
         let check = SegmentCheck(known: memory.unreadableSegments, reads: readsSegments)
         do throws(OperatorError) {
-            let series = try BackupSeries(
+            var series = try BackupSeries(
                 of: record.cluster,
                 spec,
                 timeout: nil,
                 usesReserve: precedesRestore
             )
+            series.refusedMarks = directory.refusedMarks
             let contents = try storing { () throws(StoreError) in
                 var all = try memory.list(series, of: record, checking: check)
                 if readsSegments, let name = series.latestIfTooNew(in: all) {

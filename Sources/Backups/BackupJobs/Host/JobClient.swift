@@ -47,6 +47,7 @@ package protocol JobClient: Sendable {
     /// Watches all keys, until `receive` returns false or the member closes the watch.
     func watch(
         from revision: Int64,
+        inFragments: Bool,
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError)
 
@@ -125,9 +126,10 @@ private struct Connection: JobClient {
 
     func watch(
         from revision: Int64,
+        inFragments: Bool,
         _ receive: ([WatchResponse]) async -> Bool
     ) async throws(MemberError) {
-        var cursor = WatchCursor(from: revision)
+        var cursor = WatchCursor(from: revision, keepsFragments: inFragments)
         while true {
             do throws(EtcdClientError) {
                 var stream = try await client.watchEverything(

@@ -15,7 +15,7 @@ extension BackupSeries {
             throw StoreError(.damaged, "cannot decode segment \(segment.fileName)")
         }
         var moments = delta.moments[...]
-        return delta.events.map { event in
+        return delta.encodedEvents.map { event in
             let (pair, isDeletion) = (event.kv, event.type == .delete)
             moments = moments.drop { $0.revision < pair.modRevision }
             return KeyLog.Change(

@@ -12,6 +12,7 @@ import Storage
 ///     lock          held while backups are taken or removed
 ///     state.json    CachedBackupState; may be lost without harm
 ///     kept.json     the declared EtcdBackups, whose backups do not expire
+///     marks.json    `RefusedMarks`
 ///     progress      the current step, as one line
 ///     *.log         the output of the operator's last jobs
 ///     spool/        a backup waiting for upload, with its manifest in backup.json
@@ -32,6 +33,8 @@ package struct BackupDirectory: Sendable {
         path = cluster.path + "/backup"
         disk = cluster.disk
     }
+
+    package var refusedMarks: RefusedMarks { RefusedMarks(at: path + "/marks.json", on: disk) }
 
     var spool: String { path + "/spool" }
 

@@ -272,10 +272,14 @@ package struct StandbyJob: Sendable {
                 break
             }
             if let text = pace.text("fetching", at: index, of: course.segments) { place.tell(text) }
-            let events = delta.events.filter { $0.kv.modRevision > point.revision }
-            merged.events += events
+            var events = delta.encodedEvents
+            if delta.first <= point.revision {
+                let known = point.revision
+                events = EventList(events.lazy.filter { $0.kv.modRevision > known })
+            }
+            merged.encodedEvents.append(contentsOf: events)
             merged.leases += delta.leases
-            size += events.reduce(0) { $0 + $1.kv.key.count + $1.kv.value.count + 64 }
+            size += events.byteCount
             (point.revision, point.time) = (segment.last, segment.time)
             if delta.authRevision > point.authRevision ?? .max { point.hasOldUsers = true }
         }

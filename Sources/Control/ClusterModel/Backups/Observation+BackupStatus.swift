@@ -116,7 +116,7 @@ extension Observation {
         let objectives = spec.backup.objectives
         // Changes saved in the delta log count too.
         let log = spec.backup.continuous.isEnabled ? backups.log : nil
-        if let log, isOld(log), log.failure != nil || hasHadTime(for: log) {
+        if let log, lags(log, by: maxLogLag), log.failure != nil || hasHadTime(for: log) {
             let since = log.time.map { " since \($0)" } ?? ""
             let failure = log.failure ?? "the delta log writer is not making progress"
             return (.false, .logFailing, "changes\(since) are not backed up: \(failure)")
@@ -169,17 +169,20 @@ extension Observation {
 
     /// The log is far behind, although the cluster has served for long enough.
     package func hasLogStalled(_ log: LogObservation) -> Bool {
-        isOld(log) && quorumSince.map { now.monotonic - $0 > maxLogAge } == true
+        lags(log, by: maxLogAge) && quorumSince.map { now.monotonic - $0 > maxLogAge } == true
     }
 
-    /// The store lags by more than a minute plus three flush intervals.
-    private func isOld(_ log: LogObservation) -> Bool {
+    private func lags(_ log: LogObservation, by limit: Duration) -> Bool {
         guard let time = log.time else { return true }
         let age = now.wall.since(time)
         // After the clock was set back, a failing log's last success stays in the future.
-        return age > maxLogAge || age < .zero && log.failure != nil
+        return age > limit || age < .zero && log.failure != nil
     }
 
+    /// A log that lags by more is reported.
+    private var maxLogLag: Duration { spec.backup.continuous.flushInterval + .seconds(60) }
+
+    /// A log that lags by more is no longer waited for.
     package var maxLogAge: Duration { spec.backup.continuous.flushInterval * 3 + .seconds(60) }
 
     /// The cluster has had a quorum for long enough that its log should have caught up.
@@ -187,7 +190,7 @@ extension Observation {
         guard log.time != nil, let quorumSince, VoterSet(self).hasQuorum,
             backups?.isFollowed == true || ClusterView(self)?.isDeltaLogDue == true
         else { return false }
-        return now.monotonic - quorumSince > maxLogAge
+        return now.monotonic - quorumSince > maxLogLag
     }
 
     /// The latest timed restore or restore drill.

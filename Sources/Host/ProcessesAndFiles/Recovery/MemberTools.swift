@@ -143,6 +143,9 @@ package struct MemberTools: RecoveryTools {
         var previous: Int64?
         while true {
             let process = try member.start(etcd, ["--force-new-cluster"], by: runner, log: log)
+            // Nobody else would end it if the operator exits meanwhile.
+            let killSwitch = try KillSwitch(for: process)
+            defer { withExtendedLifetime(killSwitch) {} }
             var revision = await member.revision(of: process)
             try await process.end(patience: .seconds(60))
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }

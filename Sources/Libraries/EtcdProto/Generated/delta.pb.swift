@@ -27,7 +27,7 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
 
 /// All changes of a cluster between two revisions, as a watch on every key tells them: one object of
 /// the delta log, before it is compressed and sealed.
-package nonisolated struct Delta: Sendable {
+package nonisolated struct DeltaMessage: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
@@ -115,8 +115,8 @@ package nonisolated struct Moment: Sendable {
 
 fileprivate nonisolated let _protobuf_package = "backup"
 
-nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
-  package static let protoMessageName: String = _protobuf_package + ".Delta"
+nonisolated extension DeltaMessage: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DeltaMessage"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}cluster_id\0\u{1}first\0\u{1}last\0\u{1}events\0\u{1}leases\0\u{1}moments\0\u{3}auth_revision\0\u{3}auth_rows\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
@@ -166,7 +166,7 @@ nonisolated extension Delta: SwiftProtobuf.Message, SwiftProtobuf._MessageImplem
     try unknownFields.traverse(visitor: &visitor)
   }
 
-  package static func ==(lhs: Delta, rhs: Delta) -> Bool {
+  package static func ==(lhs: DeltaMessage, rhs: DeltaMessage) -> Bool {
     if lhs.clusterID != rhs.clusterID {return false}
     if lhs.first != rhs.first {return false}
     if lhs.last != rhs.last {return false}

@@ -71,7 +71,11 @@ struct BackupScope: LocalBackend {
     /// The cluster's UID; nil with --filename, or if the cluster has no record.
     var uid: String? { get throws { try directory()?.record()?.uid } }
 
-    func series() throws -> BackupSeries { try BackupSeries(of: try name, try spec) }
+    func series() throws -> BackupSeries {
+        var series = try BackupSeries(of: try name, try spec)
+        series.refusedMarks = try directory()?.backups.refusedMarks
+        return series
+    }
 
     /// The cluster's directory; nil with --filename.
     func directory() throws -> ClusterDirectory? {

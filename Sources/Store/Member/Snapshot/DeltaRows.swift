@@ -27,9 +27,9 @@ struct DeltaRows {
             throw Self.corruption("revision \(reached + 1) is missing before \(delta.first)")
         }
         // A restore skipped these revisions. A segment with changes always has a timestamp.
-        if delta.events.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
+        if delta.encodedEvents.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
         let known = reached
-        for event in delta.events where event.kv.modRevision > known {
+        for event in delta.encodedEvents where event.kv.modRevision > known {
             let main = event.kv.modRevision
             guard main <= limit else { return }
             guard main == reached || main == reached + 1 else {
@@ -49,7 +49,9 @@ struct DeltaRows {
     /// The leases that a segment attaches keys to. Sorted, so that a standby's copies stay alike.
     static func leases(of delta: Delta) -> [Lease] {
         let terms = Dictionary(delta.leases.map { ($0.id, $0.ttl) }) { first, _ in first }
-        return Set(delta.events.map(\.kv.lease)).subtracting([0]).sorted().map { id in
+        var used: Set<Int64> = []
+        for event in delta.encodedEvents where event.kv.lease != 0 { used.insert(event.kv.lease) }
+        return used.sorted().map { id in
             Lease(id: LeaseID(id), grantedTTL: terms[id] ?? shortestTTL)
         }
     }

@@ -1,6 +1,4 @@
 import Encoding
-import FoundationEssentials
-import Glibc
 import HTTPClient
 
 /// Percent-encodes everything but letters, digits and `-._~` (RFC 3986, 2.3), as AWS signatures
@@ -36,26 +34,6 @@ extension HTTPRequest {
             body: HTTPBody(Array(formEncoded(form).utf8))
         )
     }
-}
-
-/// Blocks this thread for the duration, or until a signal arrives.
-package func sleep(for duration: Duration) {
-    let (seconds, attoseconds) = duration.components
-    var time = timespec(tv_sec: Int(seconds), tv_nsec: Int(attoseconds / 1_000_000_000))
-    unsafe nanosleep(&time, nil)
-}
-
-/// Encodes a value of strings and integers, which cannot fail.
-func encodedAsJSON(_ value: some Encodable) -> [UInt8] {
-    let encoder = JSONEncoder()
-    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
-    guard let data = try? encoder.encode(value) else { fatalError("cannot encode JSON") }
-    return Array(data)
-}
-
-/// Escapes text for use as the content of an XML element.
-func escapedForXML(_ text: String) -> String {
-    text.replacing("&", with: "&amp;").replacing("<", with: "&lt;").replacing(">", with: "&gt;")
 }
 
 package func withoutTrailingSlashes(_ url: String) -> String {
