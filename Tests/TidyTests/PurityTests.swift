@@ -25,7 +25,7 @@ import Testing
             "WorkDaemon",
         ],
         "Backup": [
-            "AzureStore", "GCSStore", "S3Client", "S3Store", "StoreConnection",
+            "AzureStore", "GCSStore", "S3Client", "S3Store", "Sleep", "StoreConnection",
         ],
         "BackupJobs": ["DrillJob", "RestoreDrill", "TimedStore"],
         "Controller": ["BlockingTaskExecutor"],

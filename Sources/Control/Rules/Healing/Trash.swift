@@ -65,7 +65,12 @@ extension ClusterView {
         let redundant = record.redundantMembers(ofTimeline: record.incarnation)
         return candidates.filter { trash in
             guard trash.isWorkVolume else { return redundant.contains(trash.member) }
-            return record.incarnation == 1 || record.origin.map { $0.began < trash.at } == true
+            if record.incarnation == 1 { return true }
+            guard let began = record.origin?.began, began < trash.at else { return false }
+            // It may have left before the safety backup of that restore had reached the store.
+            let isRecent =
+                record.restores?.isEmpty == false && trash.at.since(began) < .seconds(86_400)
+            return !isRecent || seen.backups?.savedMembers?.isEmpty == false
         }
     }
 

@@ -67,7 +67,7 @@ final class WorkPod: Sendable {
         }
         let known = state
         let away = context.clocks.monotonicNow() - (known.awaySince ?? .zero)
-        if known.awaySince != nil, away >= record.accepted.spec.healing.replaceAfter {
+        if known.awaySince != nil, away >= known.patience(with: found.pod, of: record) {
             found.longAbsence = known.absence
         }
         found.renewalAge = known.renewalAge(of: record, at: context.clocks.monotonicNow())

@@ -3,6 +3,7 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import KubernetesAPI
+import KubernetesModel
 
 struct WorkState: Sendable {
     /// The UID of the cluster for which the Pod was last observed.
@@ -49,6 +50,19 @@ struct WorkState: Sendable {
     func renewalAge(of record: ClusterRecord, at now: Duration) -> Duration? {
         guard let deniedSince, isIdle(in: record) else { return nil }
         return min(max((now - deniedSince) / 2, .seconds(60)), .seconds(900))
+    }
+
+    /// How long the Pod may be away before it gets a new volume. If only its volume keeps it from a
+    /// node, as in a drain, a new one can go on from the buckets at once. Changes that were not
+    /// sent are still in the cluster.
+    func patience(with pod: PodView?, of record: ClusterRecord) -> Duration {
+        let spec = record.accepted.spec
+        let isNeeded = report.map { mayHoldSafetyBackup || $0.backups?.log?.failure != nil } == true
+        guard let pod, pod.nodeName == nil, absence?.isTiedToVolume == true, !isNeeded,
+            spec.backup.store.isThere, WorkMounts(spec).claims.isEmpty,
+            record.activity.reservedSeed == nil, record.activity.recovery == nil
+        else { return spec.healing.replaceAfter }
+        return min(.seconds(10), spec.healing.replaceAfter)
     }
 
     /// The stores have all that the volume holds, and no job needs it.
