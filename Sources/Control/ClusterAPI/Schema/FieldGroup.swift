@@ -8,6 +8,7 @@ package struct FieldGroup: Sendable {
 
     /// Server-side apply replaces the group as a unit, so that two managers' fields never mix.
     let isAtomic: Bool
+    var limit: RuntimeLimit?
 
     init(_ path: String, isAlternative: Bool = false, isAtomic: Bool = false, _ summary: String) {
         self.isAtomic = isAtomic

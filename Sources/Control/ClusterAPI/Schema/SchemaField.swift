@@ -28,6 +28,7 @@ package struct SchemaField<Kind: Resource>: Sendable {
     /// Stores the value, or returns its faults and stores nothing.
     let write: @Sendable (inout Kind, FieldTree) -> [Fault]
     private var isDefaultFixed = true
+    var limit: RuntimeLimit?
 
     package var name: String { path.names.last ?? "" }
 

@@ -37,7 +37,7 @@ extension EtcdCluster {
             "Proceed completes the adoption. Hold adds the new members and then waits. Cancel "
                 + "removes them again, unless an original member has left. Defaults to Proceed. "
                 + "Kubernetes only."
-        ).absentByDefault,
+        ).absentByDefault.only(on: .kubernetes),
     ]
 
     static let adoptionRules: [SpecRule<EtcdCluster>] = [

@@ -30,18 +30,18 @@ extension EtcdCluster {
             "Settings of the Service for clients. With spec.tls.mode Auto, the members' "
                 + "certificates include a load balancer's addresses and the names in ExternalDNS's "
                 + "hostname annotation; add others to spec.tls.extraNames. Kubernetes only."
-        ),
+        ).only(on: .kubernetes, otherwise: "use spec.network"),
         FieldGroup(
             "spec.networkPolicy",
             isAlternative: true,
             "A NetworkPolicy that admits only the cluster's own Pods, the operator and the listed "
                 + "clients. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         FieldGroup(
             "spec.disruptionBudget",
             isAlternative: true,
             "The PodDisruptionBudget that keeps evictions from costing the quorum. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
     ]
 
     static let serviceFields: [SchemaField<EtcdCluster>] = [

@@ -41,7 +41,7 @@ extension EtcdCluster {
         "Settings of the Pod that runs backups and restores. It otherwise has those of spec.pod, "
             + "without sidecars and anti-affinity. If it sets one of nodeSelector, tolerations and "
             + "affinity, it takes none of the three from there. Kubernetes only."
-    )
+    ).only(on: .kubernetes)
 
     static let workPodFields: [SchemaField<EtcdCluster>] = [
         .dictionary(

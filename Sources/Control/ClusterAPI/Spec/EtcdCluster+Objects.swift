@@ -16,7 +16,7 @@ extension EtcdCluster {
                 + "replaces the members one at a time if their StorageClass cannot expand. Volumes "
                 + "never shrink. If unset, they start at 4Gi, or at maxSize if that is less, and "
                 + "grow. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .quantity(
             "spec.storage.maxSize",
             optional: \.spec.storage.maxSize,
@@ -24,21 +24,21 @@ extension EtcdCluster {
             "Size up to which the operator doubles a volume that is half full, or smaller than "
                 + "four times the database. Defaults to size if that is set, and otherwise to four "
                 + "times the quota and at least 1Gi. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .text(
             "spec.storage.storageClassName",
             optional: \.spec.storage.storageClassName,
             .className,
             "StorageClass of each member's PersistentVolumeClaim. If unset, the default class is "
                 + "used. Naming another class replaces the members, one at a time. Kubernetes only."
-        ),
+        ).only(on: .kubernetes, otherwise: "use spec.storage.paths"),
         SchemaField.boolean(
             "spec.storage.ephemeral",
             \.spec.storage.isEphemeral,
             "If true, data is kept in an emptyDir, for tests. A member loses its data with its "
                 + "Pod, and the cluster loses all of it with all Pods or with the EtcdCluster. An "
                 + "edit that needs new Pods replaces the members. Kubernetes only."
-        ).absentByDefault,
+        ).absentByDefault.only(on: .kubernetes),
     ]
 
     static let objectFields: [SchemaField<EtcdCluster>] = [
@@ -49,33 +49,33 @@ extension EtcdCluster {
             "Pins the members to this image of etcd-operator, which must not be newer than the "
                 + "operator. If unset, they get the operator's image when the cluster is created "
                 + "or restarted. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .text(
             "spec.clusterDomain",
             optional: \.spec.clusterDomain,
             .objectName,
             "DNS domain of the Kubernetes cluster, for the names in issued certificates. Defaults "
                 + "to cluster.local. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .dictionary(
             "spec.commonLabels",
             \.spec.commonLabels,
             values: .labelValue,
             "Labels of every object that the operator creates for the cluster. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .dictionary(
             "spec.commonAnnotations",
             \.spec.commonAnnotations,
             values: .any,
             "Annotations of the same objects as commonLabels. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         SchemaField.choice(
             "spec.zoneSpread",
             \.spec.zoneSpread,
             "Required puts each new member in a zone with the fewest members, and lets it wait if "
                 + "that zone has no room. Existing volumes stay where they are. Defaults to "
                 + "Preferred. Kubernetes only."
-        ).absentByDefault,
+        ).absentByDefault.only(on: .kubernetes),
         SchemaField.boolean(
             "spec.disruptionBudget.enabled",
             \.spec.hasDisruptionBudget,

@@ -41,27 +41,9 @@ extension EtcdCluster {
         if spec.adoption.statefulSet != nil {
             replace("spec.adopt.statefulSet", with: "spec.adopt.endpoint alone")
         }
-        if spec.adoption.action != .proceed { remove("spec.adopt.action") }
-        if spec.storage.size != nil { remove("spec.storage.size") }
-        if spec.storage.storageClassName != nil {
-            replace("spec.storage.storageClassName", with: "spec.storage.paths")
+        for (path, advice) in fieldsOfOtherRuntimes(than: .machine) {
+            if let advice { found.append((path: path, advice: advice)) } else { remove(path) }
         }
-        if spec.storage.maxSize != nil { remove("spec.storage.maxSize") }
-        if spec.storage.isEphemeral { remove("spec.storage.ephemeral") }
-        if spec.image != nil { remove("spec.image") }
-        if spec.clusterDomain != nil { remove("spec.clusterDomain") }
-        if !spec.commonLabels.isEmpty { remove("spec.commonLabels") }
-        if !spec.commonAnnotations.isEmpty { remove("spec.commonAnnotations") }
-        if !spec.pod.isDefault { remove("spec.pod") }
-        if spec.workPod != ClusterSpec.WorkPod() { remove("spec.workPod") }
-        if spec.service != ClusterSpec.Service() { replace("spec.service", with: "spec.network") }
-        if spec.networkPolicy != ClusterSpec.NetworkPolicy() { remove("spec.networkPolicy") }
-        if !spec.hasDisruptionBudget { remove("spec.disruptionBudget") }
-        if spec.zoneSpread != .preferred { remove("spec.zoneSpread") }
-        if spec.healing.nodeTimeout != ClusterSpec.Healing().nodeTimeout {
-            remove("spec.healing.nodeTimeout")
-        }
-        if spec.tls.secretKeyAliases != nil { remove("spec.tls.secretKeyAliases") }
         if spec.tls.adminSecret == true { remove("spec.tls.adminSecret") }
         found += storeObjectPaths + securitySecretPaths
         return found.map { FieldRefusal($0.path, "applies only on Kubernetes; \($0.advice)") }
@@ -79,15 +61,8 @@ extension EtcdCluster {
         }
         refusals += spec.engine.kubernetesRefusals
         refusals += adoptionRefusals
-        if !spec.storage.paths.isEmpty {
-            machineOnly("spec.storage.paths", "use spec.storage.storageClassName")
-        }
-        let network = ClusterSpec.Network()
-        if spec.network.address != network.address {
-            machineOnly("spec.network.address", "remove it, and connect to the cluster's Service")
-        }
-        if spec.network.basePort != network.basePort {
-            machineOnly("spec.network.basePort", "use spec.service.port, which is 2379 by default")
+        for (path, advice) in fieldsOfOtherRuntimes(than: .kubernetes) {
+            machineOnly(path, advice ?? "remove it")
         }
         for (path, advice) in securityFilePaths { machineOnly(path, advice) }
         refusals += reservedMetadata + reservedVariables + reservedSecrets

@@ -87,7 +87,9 @@ extension EtcdCluster {
             "spec.upgrade",
             "Precautions taken before members are upgraded to another etcd version."
         ),
-        FieldGroup("spec.pod", "Settings of the member Pods. Kubernetes only."),
+        FieldGroup("spec.pod", "Settings of the member Pods. Kubernetes only.").only(
+            on: .kubernetes
+        ),
         workPodGroup,
     ]
 
@@ -180,7 +182,7 @@ extension EtcdCluster {
                 + "affects as few members as possible. They must already exist; prefer a "
                 + "subdirectory of a mount point to the mount point itself. Defaults to the state "
                 + "directory. Members that share a disk have no disk redundancy."
-        ),
+        ).only(on: .machine, otherwise: "use spec.storage.storageClassName"),
         .duration(
             "spec.settings.heartbeatInterval",
             \.spec.settings.heartbeatInterval,
@@ -260,14 +262,14 @@ extension EtcdCluster {
             \.spec.network.address,
             "Address that members listen on and advertise for client and peer traffic. A host name "
                 + "is resolved whenever a member starts."
-        ),
+        ).only(on: .machine, otherwise: "remove it, and connect to the cluster's Service"),
         .integer(
             "spec.network.basePort",
             \.spec.network.basePort,
             in: 0...65_500,
             "First port of the block of 20 ports reserved for the cluster. Each member uses two. "
                 + "If 0, the operator picks a free block once and keeps it."
-        ),
+        ).only(on: .machine, otherwise: "use spec.service.port, which is 2379 by default"),
         .text(
             "spec.auth.credentialsFile",
             optional: \.spec.auth.credentialsFile,
@@ -313,7 +315,7 @@ extension EtcdCluster {
             "How long a rollout or restore waits for an autoscaler to add a node, and a member for "
                 + "its volume to be attached. Lower it where no node will come. Defaults to 10m. "
                 + "Kubernetes only."
-        ).absentByDefault,
+        ).absentByDefault.only(on: .kubernetes),
         .choice(
             "spec.healing.leases",
             \.spec.healing.leases,

@@ -108,7 +108,7 @@ extension EtcdCluster {
             of: ClusterSpec.TLS.clientFiles,
             "Further keys of the Secret <name>-client, each with the key that it copies, such as "
                 + "{etcd-client.crt: tls.crt}. Kubernetes only."
-        ),
+        ).only(on: .kubernetes),
         .boolean(
             "spec.tls.adminSecret",
             optional: \.spec.tls.adminSecret,

@@ -3,7 +3,6 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import KubernetesAPI
-import KubernetesModel
 
 struct WorkState: Sendable {
     /// The UID of the cluster for which the Pod was last observed.
