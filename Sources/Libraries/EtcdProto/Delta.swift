@@ -1,5 +1,5 @@
 import Encoding
-import SwiftProtobuf
+package import SwiftProtobuf
 
 /// A `DeltaMessage` whose events stay encoded, since one revision may have millions.
 @dynamicMemberLookup
