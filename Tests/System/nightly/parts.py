@@ -172,6 +172,7 @@ PARTS = (
         200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
     ),
     system("mistakes", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/mistakes", WITH_ETCD),
+    system("stores", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/real_stores"),
     system(
         "ageing", 60,
         f"{PROGRAMS} {BENCHMARKING} Tests/System/ageing Tests/System/mistakes/cluster.py",
