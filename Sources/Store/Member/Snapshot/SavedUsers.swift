@@ -33,15 +33,15 @@ extension Delta {
             }
         }
         self.init()
-        authRows = rows
-        authRevision = try users()?.store.revision ?? 1
+        self.authRows = rows
+        self.authRevision = try users()?.store.revision ?? 1
     }
 
     /// The rows that replace those of the auth buckets, in key order; nil if it has none.
     func users() throws(BackendError) -> (rows: [Bucket: AuthStore.Rows], store: AuthStore)? {
-        if authRows.isEmpty { return nil }
+        if self.authRows.isEmpty { return nil }
         var rows: [Bucket: AuthStore.Rows] = [:]
-        for row in authRows.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+        for row in self.authRows.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
             guard let bucket = Bucket(rawValue: row.bucket), AuthStore.buckets.contains(bucket)
             else { throw DeltaRows.corruption("\(row.bucket) is not a bucket of users or roles") }
             rows[bucket, default: []].append((key: Array(row.key), value: Array(row.value)))
