@@ -56,6 +56,26 @@ import Testing
         #expect(next.moments.map(\.revision) == [7, 8], "it was not there yet at the first")
     }
 
+    @Test func `a revision of many fragments is encoded as protobuf would encode it`() throws {
+        var builder = DeltaBuilder(of: 7, from: 5)
+        let events = (0..<40_000).map { Self.event(5, "/invoices/\($0)") }
+        for start in stride(from: 0, to: events.count, by: 10_000) {
+            let part = Array(events[start..<start + 10_000])
+            try builder.add(Self.answer(part, isFragment: start < 30_000))
+        }
+        builder.add(Self.moment(5, at: 100))
+        let cut = builder.cut()
+        let delta = try #require(cut)
+        var message = DeltaMessage()
+        (message.clusterID, message.first, message.last) = (7, 5, 5)
+        (message.events, message.moments) = (events, delta.moments)
+        let expected: [UInt8] = try message.serializedBytes()
+        let isSame = try delta.serializedBytes() == expected
+        let isReadBack = try Delta(serializedBytes: expected) == delta
+        #expect(isSame && isReadBack && builder.byteCount == 0)
+        #expect(throws: (any Error).self) { try Delta(serializedBytes: Array(expected[..<999])) }
+    }
+
     /// Safety rule 26: gapless delta log.
     @Test
     func `building a delta segment fails on a revision gap, another cluster ID or a compaction`()

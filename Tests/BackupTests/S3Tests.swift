@@ -350,6 +350,31 @@ import Testing
         }
     }
 
+    @Test(arguments: ["Bucket size quota is reached", "storage cap exceeded"])
+    func `a full bucket is not blamed on the credentials, and tells its time`(message: String)
+        async throws
+    {
+        let text = "<Error><Code>AccessDenied</Code><Message>\(message)</Message></Error>"
+        try await Self.withServer { _ in
+            let date = ("Date", "Sun, 22 Nov 2026 12:00:00 GMT")
+            return .init(status: 403, headers: [date], body: Array(text.utf8))
+        } _: { address in
+            let store = Self.store(address, tokens: ["a"])
+            let error = #expect(throws: StoreError.self) { try store.create("a", []) }
+            #expect(error?.kind == .full && error?.storeTime == noon)
+            #expect(error?.description.contains("credentials") == false)
+        }
+    }
+
+    @Test func `a closed port is named as the cause`() async throws {
+        let server = try await ScriptedServer { _ in .init() }
+        await server.close()
+        let error = #expect(throws: StoreError.self) {
+            try Self.store(server.address).create("a", [])
+        }
+        #expect(error?.description.contains("check the port") == true)
+    }
+
     @Test(arguments: [(403, "AccessDenied"), (400, "ExpiredToken")])
     func `a rejected session token is renewed once and the request is retried`(
         status: Int,

@@ -141,6 +141,26 @@ import Testing
         #expect(try disk.status("\(folder)/full-1.db.zst") != nil)
     }
 
+    @Test func `a store that refuses every write is freed after the day of grace`() throws {
+        let disk = MemoryDisk()
+        let old = try add("full-1", to: series(on: disk))
+        try add("full-2", to: series(on: disk))
+        let store = CarelessStore(base: try FolderStore("/store", on: disk), isFull: true)
+        var full = BackupSeries(of: orders, in: store)
+        full.refusedMarks = RefusedMarks(at: "/backup/marks.json", on: local)
+        #expect(try full.readClock(name: "1") == noon)
+        try full.delete(old)
+        try full.restoreDeleted(old)
+        #expect(try full.contents().deleted.isEmpty)
+        try full.delete(old)
+        func purge(afterHours hours: Int) throws -> [String] {
+            try full.purge(full.contents(), at: noon.advanced(by: .seconds(hours * 3600)))
+        }
+        #expect(try purge(afterHours: 23).isEmpty)
+        #expect(try purge(afterHours: 25) == ["full-1"])
+        #expect(try full.contents().backups.map(\.name) == ["full-2"])
+    }
+
     @Test func `verifying a backup's contents detects a flipped bit`() throws {
         let disk = MemoryDisk()
         let series = try series(on: disk)
@@ -335,6 +355,8 @@ import Testing
         var isForgetful = false
         /// Stores everything, but fails every read.
         var isSilent = false
+        /// Refuses even an empty object, at noon.
+        var isFull = false
 
         var place: String { base.place }
 
@@ -350,6 +372,11 @@ import Testing
 
         func create(_ name: String, _ bytes: [UInt8]) throws(StoreError) -> CreateResult {
             if isForgetful { return .made }
+            if isFull {
+                var refusal = StoreError(.full, "the quota is reached")
+                refusal.storeTime = noon
+                throw refusal
+            }
             try base.remove(name)
             return try base.create(name, bytes)
         }

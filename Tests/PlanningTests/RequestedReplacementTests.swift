@@ -34,6 +34,19 @@ import Testing
         #expect(plan(seen.verified).replacement == seen.replacement)
     }
 
+    @Test func `no wait advises a replacement that the gate would refuse`() {
+        func advised(_ seen: Observation) -> [String] {
+            var held = seen
+            held.upkeepNotes = [Note(.degraded, .slowDisk, "its disk is slow", member: "orders-1")]
+            return plan(held).waits(held).compactMap(\.remedy.replacedMember)
+        }
+        // It is healthy, and the cluster would lose its quorum without it.
+        #expect(!advised(Orders.healthy().hanging(2, for: .seconds(5))).contains("orders-1"))
+        #expect(
+            advised(Orders.healthy().verified.hanging(1, for: .seconds(5))).contains("orders-1")
+        )
+    }
+
     @Test func `a refused expansion does not block the replacement that it advises`() {
         var seen = asking(for: 1, Orders.healthy().verified)
         seen.upkeepNotes = [Note(.unmet, .expansionRefused, "cannot expand a PVC")]

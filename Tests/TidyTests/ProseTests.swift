@@ -12,6 +12,8 @@ import Testing
         ],
         "Kubernetes": ["APIError", "ClusterObjects+Pod"],
         "Google Cloud Storage": ["GCSFailure"],
+        "OpenSSL and libcurl": ["ConnectionFailure"],
+        "S3 servers": ["S3Failure"],
         "the Swift runtime": ["WorkerProcess"],
         "a release": ["RetiredMarker"],
     ]

@@ -12,6 +12,8 @@ package struct Plan: Hashable, Sendable {
     package var dropsFetchedSnapshot = false
     /// The observed request, with the reason if it is refused.
     package var replacement: ReplacementStatus?
+    /// Members that no wait may advise to replace, because that would be refused now.
+    package var irreplaceable: Set<String> = []
     package var reason: String
     /// For steps that have a reason of their own.
     package var reasons: [Step: String] = [:]

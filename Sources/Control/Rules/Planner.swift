@@ -77,6 +77,21 @@ package struct Planner {
     }
 
     package func plan(_ seen: Observation) -> Plan {
+        var plan = decide(seen)
+        guard plan.notes.contains(where: { !$0.member.isEmpty }) else { return plan }
+        // Only the gate knows whether it would let a user follow the advice.
+        let advised = Set(plan.waits(seen).compactMap(\.remedy.replacedMember))
+        plan.irreplaceable = advised.filter { name in
+            guard let asked = seen.requestingReplacement(of: name) else { return true }
+            return decide(asked).replacement?.refusal != nil
+        }
+        for index in plan.notes.indices {
+            plan.notes[index].remedy = plan.notes[index].remedy?.sparing(plan.irreplaceable)
+        }
+        return plan
+    }
+
+    private func decide(_ seen: Observation) -> Plan {
         var findings = Findings()
         guard case .read(var record) = seen.record else {
             var plan = distrust(seen, &findings) ?? create(seen, &findings)

@@ -8,12 +8,18 @@ package final class MemoryBackend: Backend {
         var committed = Tables()
         var visible = Tables()
         var isClosed = false
+        var isCold = false
         var byteCount = 0
     }
 
     private let state = Guarded(State())
 
     package init() {}
+
+    package var isCold: Bool {
+        get { state.withLock { $0.isCold } }
+        set { state.withLock { $0.isCold = newValue } }
+    }
 
     /// An independent copy of the committed data.
     package func copy() -> MemoryBackend {

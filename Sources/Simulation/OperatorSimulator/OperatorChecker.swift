@@ -159,6 +159,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         checkCompactionWarning(plan, seen)
         checkQuota(plan, seen)
         checkTransfers(plan, seen)
+        if world.options.mistake == nil, let why = plan.refusedAdvice(seen) {
+            report(Wait.acceptance, why)
+        }
         if case .read(let record) = seen.record { ordinals.next = record.nextOrdinal }
         if let next = seen.rebuilt?.nextOrdinal, next < ordinals.next {
             ordinals = (next, ordinals.forgotten + ordinals.next - next)

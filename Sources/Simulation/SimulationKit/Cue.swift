@@ -1,5 +1,5 @@
 /// The words in a status that a simulated user acts on, or a checker looks for. They read it as a
-/// person does; the product never does. `ProseTests` checks that the product still says each.
+/// person does; the product never does.
 package enum Cue: String, Sendable, CustomStringConvertible {
     case trustsOnlyEncrypted = "a standby with keys trusts only encrypted ones"
     case clocksDiffer = "the clocks differ"

@@ -290,9 +290,8 @@ extension BackupSeries.Contents {
             return (id.incarnation, segment.last) > (timeline.id.incarnation, revision)
         }
         if hasPlainSegment || kept.contains(where: { unsealed.contains($0.name) && isLater($0) }) {
-            return "the source's newer backups are not encrypted, and "
-                + "a standby with keys trusts only encrypted ones; encrypt them again, or create another standby "
-                + "without keys"
+            return "the source's newer backups are not encrypted, and a standby with keys trusts "
+                + "only encrypted ones; encrypt them again, or create another standby without keys"
         }
         let harmless = Set(damaged.filter { !isLater($0) }.map(\.name))
         let later = problems.filter { name, _ in

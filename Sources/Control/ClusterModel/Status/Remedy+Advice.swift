@@ -160,6 +160,14 @@ extension Observation {
         return remedy.appended(to: message, for: name, onKubernetes: isOnKubernetes)
     }
 
+    /// What would be observed after a user's `replace`; nil if the member has no ID to name.
+    package func requestingReplacement(of name: String) -> Observation? {
+        guard case .read(let record) = record, let id = record.member(name)?.id else { return nil }
+        var asked = self
+        asked.replacement = ReplacementStatus(request: id.description)
+        return asked
+    }
+
     /// Most remedies end their wait. These leave a request that takes time to act on.
     private func hasFollowed(_ remedy: Remedy) -> Bool {
         guard case .read(let record) = record else { return false }

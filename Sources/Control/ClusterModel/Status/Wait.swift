@@ -39,7 +39,7 @@ extension Plan {
                 cause: cause,
                 message: message,
                 deadline: deadline,
-                remedy: remedy,
+                remedy: remedy.sparing(irreplaceable),
                 isUnderway: isUnderway
             )
         }
@@ -74,6 +74,22 @@ extension Plan {
             .map(converted)
         let what = waitingFor.map { "waiting for \($0): \(reason)" } ?? reason
         return all + [wait(.noProgress, what, limits.healing, remedy, isUnderway: true)]
+    }
+}
+
+extension Remedy {
+    /// The member that this advises to replace.
+    package var replacedMember: String? {
+        switch self {
+        case .replace(let name), .makeRoom(let name): name
+        default: nil
+        }
+    }
+
+    /// This remedy, or the next best if it would replace one of these members.
+    package func sparing(_ members: Set<String>) -> Remedy {
+        guard let name = replacedMember, members.contains(name) else { return self }
+        return self == .makeRoom(name) ? .addCapacity : .investigate
     }
 }
 

@@ -101,9 +101,10 @@ extension DisruptionBudget {
             return findings.undecided
         }
         // Like a rollout, this is optional, and needs a cluster with nothing else wrong. A volume
-        // that cannot be expanded puts nothing at risk, and a replacement is its remedy.
+        // that cannot be expanded, or its own slow disk, is what the replacement is to mend.
         let problem: String? = findings.notes.first {
             $0.weight != .advice && $0.reason != .expansionRefused
+                && ($0.reason != .slowDisk || $0.member != member.name)
         }?.message
         if let why = problem ?? rolloutBlocker.map({ "wait \($0)" }) {
             return "the cluster is not Ready: \(why)"

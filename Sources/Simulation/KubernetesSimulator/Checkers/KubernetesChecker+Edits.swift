@@ -12,6 +12,7 @@ extension KubernetesChecker {
     /// - Parameter seen: Gives the record and the spec. All else is judged from the true state.
     func checkEdits(in plan: Plan, _ seen: Observation) {
         checkRoom(in: plan, seen)
+        if let why = plan.refusedAdvice(seen) { report(Wait.acceptance, why) }
         guard case .read(let record) = seen.record, record.activity.recovery == nil,
             record.adoption?.isActive != true, world.stage.now >= max(excusedUntil, blindUntil)
         else { return }
