@@ -41,7 +41,7 @@ package struct MemoryRelease {
         if let clientLoops {
             for loop in clientLoops.makeIterator() { loop.execute { clinux_trim_own_arena() } }
         }
-        Self.trimArenas(of: RangeThreads.pool, threads: ThreadCounts.ranges)
+        Self.trimArenas(of: RangeThreads.computingPool, threads: ThreadCounts.ranges)
         Self.trimArenas(of: .singleton, threads: ThreadCounts.blocking)
     }
 

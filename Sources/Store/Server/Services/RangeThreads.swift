@@ -9,7 +9,7 @@ final class RangeThreads {
     /// threshold is lower when there are spare cores.
     static let bytesOnLoop = System.coreCount > 2 ? 128 << 10 : 1 << 20
 
-    private static let computingPool = started(ThreadCounts.ranges)
+    static let computingPool = started(ThreadCounts.ranges)
     private static let waitingPool = started(ThreadCounts.coldReads)
 
     private let waitsForDisk: Bool

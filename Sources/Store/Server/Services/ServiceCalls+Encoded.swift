@@ -15,7 +15,7 @@ extension ServiceCalls {
 
     /// Encodes on another thread, for a response that would hold up the member's loop.
     func respond(to call: ServerCall, withLarge response: some SwiftProtobuf.Message) {
-        RangeThreads.pool.runIfActive(eventLoop: loop.eventLoop) {
+        RangeThreads.computingPool.runIfActive(eventLoop: loop.eventLoop) {
             try response.serializedBuffer()
         }.assumeIsolated().whenComplete { result in
             switch result {
