@@ -57,7 +57,7 @@ package struct LogTail: Hashable, Sendable, Codable {
 
 extension Delta {
     fileprivate func contradicts(_ other: Delta) -> Bool {
-        let (start, end) = (max(first, other.first), min(last, other.last))
+        let (start, end) = (max(self.first, other.first), min(self.last, other.last))
         return changes(from: start, to: end) != other.changes(from: start, to: end)
     }
 
