@@ -1,7 +1,7 @@
 import Adapters
 package import Backup
 package import ClusterAPI
-package import ClusterModel
+import ClusterModel
 package import Controller
 import DiskIO
 package import ProcessesAndFiles
