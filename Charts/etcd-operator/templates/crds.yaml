@@ -309,7 +309,7 @@ spec:
                     maximum: 70368744177664
                     pattern: ^\+?(([0-9]+(\.[0-9]*)?|\.[0-9]+)(k|Ki|[MGTPE]i?|[eE][+-]?[0-9]{1,2})?|[1-9][0-9]{6,}m)$
                     maxLength: 32
-                    description: Size of each member's PersistentVolumeClaim. Raising it expands existing volumes if their StorageClass allows that; they never shrink. If unset, volumes start at 4Gi, or at maxSize if that is less, and grow. Kubernetes only.
+                    description: Size of each member's PersistentVolumeClaim. Raising it expands existing volumes, or replaces the members one at a time if their StorageClass cannot expand. Volumes never shrink. If unset, they start at 4Gi, or at maxSize if that is less, and grow. Kubernetes only.
                     x-kubernetes-validations:
                     - rule: type(self) == int || (quantity(self).compareTo(quantity('64Mi')) >= 0 && quantity(self).compareTo(quantity('64Ti')) <= 0)
                       message: must be a number of bytes from 64Mi to 64Ti, such as 8Gi or 500M
