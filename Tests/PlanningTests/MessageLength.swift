@@ -9,7 +9,8 @@ private let maxMessageLength = 400
 func plan(_ seen: Observation) -> Plan {
     let next = Rules.plan(seen)
     for wait in next.waits(seen) {
-        let message = seen.advised(wait.message, wait.remedy)
+        // The wait that only says where to look is shown if there is no better one.
+        let message = seen.advised(wait.message, wait.remedy == .investigate ? nil : wait.remedy)
         #expect(message.count <= maxMessageLength, "\(message.count): \(message)")
     }
     return next
