@@ -81,6 +81,18 @@ import Testing
         }
     }
 
+    @Test func `what a member writes to a deleted log reaches the log's path`() throws {
+        var desk = try Desk()
+        desk.put("before\n")
+        try desk.log.reclaim(from: getpid(), descriptor: desk.descriptor)
+        try FileDisk().remove(desk.log.path)
+        for line in ["one\n", "two\n"] {
+            desk.put(line)
+            try desk.log.reclaim(from: getpid(), descriptor: desk.descriptor)
+        }
+        #expect(try FileDisk().read(desk.log.path) == Array("before\none\ntwo\n".utf8))
+    }
+
     @Test(arguments: Seed.batch(6))
     func `following a log yields every line once and in order across rotations`(seed: Seed) throws {
         var generator = seed.generator()

@@ -58,9 +58,9 @@ package struct MemberLog {
 
     /// If a tool such as logrotate has renamed or deleted a running member's log, moves what the
     /// member has written there to the log's path. No engine can reopen its standard error.
-    package func reclaim(from processID: Int32) throws(OperatorError) {
-        guard disk is FileDisk else { return }
-        let held = "/proc/\(processID)/fd/2"
+    package func reclaim(from processID: Int32, descriptor: Int32 = 2) throws(OperatorError) {
+        guard disk is FileDisk || disk is TimeoutDisk else { return }
+        let held = "/proc/\(processID)/fd/\(descriptor)"
         try onDisk { () throws(DiskError) in
             guard let open = try disk.status(held), open.size > 0 else { return }
             let named = try disk.status(path)
