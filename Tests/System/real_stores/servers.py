@@ -124,7 +124,7 @@ class Proxy(Server):
         super().__init__(tools, directory, PROXY_PORT)
         temporary = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
         (directory / "nginx.conf").write_text(f"""
-            daemon off; master_process off; pid nginx.pid; events {{}}
+            user root; daemon off; master_process off; pid nginx.pid; events {{}}
             http {{
                 {" ".join(f"{name}_temp_path {name};" for name in temporary)}
                 log_format plain '$server_protocol $status $request_method'; access_log requests plain;

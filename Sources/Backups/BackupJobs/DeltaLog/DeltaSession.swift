@@ -317,7 +317,7 @@ struct DeltaSession: Sendable {
                 return hasFailed
             }
             if hasFailed { await host.sleep(.seconds(1), nil) }
-            if isIdle { await host.sleep(.seconds(60), leasesArrived) }
+            if isIdle { await host.sleep(.seconds(1), leasesArrived) }
         }
         return .changed
     }
