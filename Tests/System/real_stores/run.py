@@ -57,7 +57,7 @@ class Run:
         self.use_keys_of("first")
         replace(self.authorities, self.proxy.new_authority())
         self.proxy.start()
-        s3 = {"bucket": BUCKET, "endpoint": f"https://127.0.0.1:{LINK_PORT}"}
+        s3 = {"bucket": BUCKET, "region": "us-east-1", "endpoint": f"https://127.0.0.1:{LINK_PORT}"}
         s3 |= {"caFile": str(self.authorities), "credentialsFile": str(self.keys)}
         self.operator.bring_up({CLUSTER: {"replicas": 1, "backup": {"store": {"s3": s3}}}})
         self.operator.wait("the first backup", self.is_healthy, PATIENCE)
