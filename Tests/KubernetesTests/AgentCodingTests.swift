@@ -1,7 +1,12 @@
 import Adapters
+import Agent
 import AgentProtocol
 import ClusterModel
 import Controller
+import DiskIO
+import FoundationEssentials
+import KubernetesAPI
+import StorageDoubles
 import Testing
 
 @Suite struct AgentCodingTests {
@@ -16,7 +21,8 @@ import Testing
             let observe = AgentRequest.Observe(to: recipient, record: record, cursor: nil)
             try expect(encoder.encode(observe), decodesAs: observe)
             let serial = MemberCommand.Serial(epoch: 1, sequence: 2)
-            for order in [MemberCommand.updateCopy(record: record), .stamp(record: record)] {
+            let sent = AgentRecord(copying: record)
+            for order in [MemberCommand.updateCopy(record: sent), .stamp(record: sent)] {
                 let request = AgentRequest.Execute(order, to: recipient, uid: "aa", serial: serial)
                 try expect(encoder.encode(request), decodesAs: request)
             }
@@ -35,8 +41,73 @@ import Testing
         #expect(summary == TraceSummary(report))
     }
 
-    private func expect<Request: Codable>(_ body: [UInt8], decodesAs request: Request) throws {
-        let decoded = try JSON.decode(Request.self, from: body)
-        #expect(JSON.encode(decoded, pretty: false) == JSON.encode(request, pretty: false))
+    @Test func `an agent of the last release decodes the record that is sent`() throws {
+        let record = AgentFixture.record()
+        let sent = JSON.encode(AgentRecord(copying: record), pretty: false)
+        let plain = JSON.encode(record, pretty: false)
+        let decoded = try JSON.decode(ClusterRecord.self, from: sent)
+        #expect(try decoded == JSON.decode(ClusterRecord.self, from: plain))
+    }
+
+    @Test func `an agent derives what an operator of the last release does not send`() throws {
+        let record = AgentFixture.record()
+        let decoded = try JSON.decode(AgentRecord.self, from: JSON.encode(record, pretty: false))
+        #expect(decoded.volumeIntent.isPlanned)
+        #expect(decoded.volumeOwners.map(\.name) == ["orders-0"])
+        let copy = try StateFile.decode(ClusterRecord.self, from: decoded.copy())
+        #expect(copy.activity == .bootstrapping)
+    }
+
+    @Test func `an agent serves, keeps and returns a record that it cannot decode`() async throws {
+        let pod = try AgentFixture()
+        try await pod.bootstrap()
+        let record = AgentFixture.record(launched: true)
+        let future = FutureRecord(record)
+        let json = JSON.encode(future, pretty: false)
+        #expect(throws: DecodingError.self) { try JSON.decode(ClusterRecord.self, from: json) }
+        let file = StateFile.encode(future)
+        let derived = Derived(intent: VolumeIntent(), copy: String(decoding: file, as: UTF8.self))
+        let body = JSON.adding("forAgent", JSON.encode(derived, pretty: false), to: json)
+        let sent = try JSON.decode(AgentRecord.self, from: body)
+
+        #expect(await pod.failure(.updateCopy(record: sent), 3) == nil)
+        let path = AgentFixture.memberPath + "/record.json"
+        #expect(try pod.disk.read(path, maxSize: 1 << 20) == file)
+
+        let target = ["recipient": pod.recipient]
+        let observe = JSON.adding("record", body, to: JSON.encode(target, pretty: false))
+        let request = try JSON.decode(AgentRequest.Observe.self, from: observe)
+        #expect(try await pod.agent.observe(request).volume.state == .intact)
+
+        let trace = try Object(json: pod.agent.trace(for: pod.recipient))
+        #expect(try trace["trace"]["copy"]["phase"] == Object(json: json)["phase"])
+
+        let restarted = try AgentFixture(on: pod.disk)
+        #expect(try await restarted.restarts(after: 31))
+    }
+
+    private struct Derived: Encodable {
+        let intent: VolumeIntent
+        let copy: String
+    }
+
+    /// A record whose phase is one that this release does not know.
+    private struct FutureRecord: Encodable {
+        private enum Key: CodingKey { case phase }
+
+        private let record: ClusterRecord
+
+        init(_ record: ClusterRecord) { self.record = record }
+
+        func encode(to encoder: any Encoder) throws {
+            try record.encode(to: encoder)
+            var fields = encoder.container(keyedBy: Key.self)
+            try fields.encode("migrating", forKey: .phase)
+        }
+    }
+
+    private func expect(_ body: [UInt8], decodesAs request: some Encodable) throws {
+        let expected = try Object(json: JSON.encode(request, pretty: false))
+        #expect(try Object(json: body) == expected)
     }
 }

@@ -146,6 +146,10 @@ struct AgentFixture: Sendable {
         return record
     }
 
+    static func sent(launched: Bool = false) -> AgentRecord {
+        AgentRecord(copying: record(launched: launched))
+    }
+
     /// The code of the command's error; nil if it succeeds.
     func failure(
         _ order: MemberCommand,
@@ -175,7 +179,7 @@ struct AgentFixture: Sendable {
 
     /// Starts the member with commands 1 and 2, and gives it a WAL.
     func bootstrap() async throws {
-        #expect(await failure(.stamp(record: Self.record()), 1) == nil)
+        #expect(await failure(.stamp(record: Self.sent()), 1) == nil)
         #expect(await failure(.start(arguments: ["--name=orders-0"], state: .new), 2) == nil)
         try disk.createDirectory(Self.memberPath + "/data/member/wal")
         try disk.replace(Self.memberPath + "/data/member/wal/0.wal", with: [])
@@ -230,8 +234,8 @@ struct AgentFixture: Sendable {
         #expect(await pod.failure(stop, 3, epoch: 9, to: otherPod) == .refused)
         #expect(await pod.failure(stop, 3, epoch: 9, to: otherMember) == .refused)
         #expect(await pod.failure(stop, 3, epoch: 9, uid: "bb") == .foreign)
-        #expect(await pod.failure(.clearSeed(record: AgentFixture.record()), 3) == .refused)
-        #expect(await pod.failure(.retire(record: AgentFixture.record()), 4) == .refused)
+        #expect(await pod.failure(.clearSeed(record: AgentFixture.sent()), 3) == .refused)
+        #expect(await pod.failure(.retire(record: AgentFixture.sent()), 4) == .refused)
         let read = MemberCommand.readSnapshot(path: "members/orders-0/record.json", offset: 0)
         #expect(await pod.failure(read, 5) == .refused)
         let report = try await pod.observe()
@@ -249,10 +253,10 @@ struct AgentFixture: Sendable {
             isTransient: false
         )
         #expect(try await pod.observe().volume.state == .unreachable(absence))
-        #expect(await pod.failure(.stamp(record: AgentFixture.record(launched: true)), 1) != nil)
+        #expect(await pod.failure(.stamp(record: AgentFixture.sent(launched: true)), 1) != nil)
         #expect(await pod.failure(.start(arguments: [], state: .new), 2) == .refused)
         #expect(await pod.failure(stop, 3) == nil)
-        #expect(await pod.failure(.stamp(record: AgentFixture.record()), 4) == nil)
+        #expect(await pod.failure(.stamp(record: AgentFixture.sent()), 4) == nil)
         #expect(try await pod.observe().volume.state == .empty)
     }
 
@@ -367,7 +371,7 @@ struct AgentFixture: Sendable {
         )
         let record = AgentFixture.record()
         let serial = MemberCommand.Serial(epoch: 1, sequence: 1)
-        _ = try await client.send(.stamp(record: record), uid: "aa", serial: serial)
+        _ = try await client.send(.stamp(record: .init(copying: record)), uid: "aa", serial: serial)
         #expect(try await client.observe(record, exitsAfter: nil).volume.state == .empty)
         do throws(OperatorError) {
             _ = try await client.send(stop, uid: "aa", serial: serial)

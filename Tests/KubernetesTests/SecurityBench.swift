@@ -25,7 +25,7 @@ private struct DirectAgent: AgentConnection {
     }
 
     func trace() async throws(OperatorError) -> TraceReport {
-        try pod.agent.trace(for: pod.recipient)
+        try TraceReport(json: pod.agent.trace(for: pod.recipient))
     }
 
     func send(

@@ -24,7 +24,7 @@ private final class TransferAgents: AgentConnection {
     }
 
     func trace() async throws(OperatorError) -> TraceReport {
-        try pod.agent.trace(for: pod.recipient)
+        try TraceReport(json: pod.agent.trace(for: pod.recipient))
     }
 
     func send(

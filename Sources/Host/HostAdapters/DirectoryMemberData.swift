@@ -16,7 +16,11 @@ struct DirectoryMemberData: MemberData, DirectoryPort {
     func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
         let files = directory.member(member)
         if let disk = record.member(member)?.disk { try files.create(on: disk, of: record) }
-        guard let problem = try files.stamp(record) else { return }
+        warn(ofStaleCopy: try files.stamp(record))
+    }
+
+    func warn(ofStaleCopy problem: OperatorError?) {
+        guard let problem else { return }
         logger.warning(
             "cannot update a member's copy of the cluster record",
             metadata: ["error": "\(problem)"]
@@ -85,7 +89,7 @@ struct DirectoryMemberData: MemberData, DirectoryPort {
     func verifyWAL(
         of name: String,
         binary: String,
-        in record: ClusterRecord
+        in record: some VolumeRecord
     ) async throws(OperatorError) {
         guard let damage = try await walDamage(of: name, binary: binary, record) else { return }
         try directory.member(name).mark(damage: "\(ExitCause.corruption(damage))")
@@ -95,7 +99,7 @@ struct DirectoryMemberData: MemberData, DirectoryPort {
     private func walDamage(
         of name: String,
         binary: String,
-        _ record: ClusterRecord
+        _ record: some VolumeRecord
     ) async throws(OperatorError) -> String? {
         let data = directory.member(name).data
         let wal = data + "/member/wal"
@@ -108,11 +112,7 @@ struct DirectoryMemberData: MemberData, DirectoryPort {
         }
         // A truncated WAL looks like a torn write. A follower gets the lost entries again, but a
         // sole voter reuses their indexes and skips new writes as already applied.
-        guard let lastIndex = verified, record.voters.map(\.name) == [name],
-            record.unmanagedVoters == nil
-        else {
-            return nil
-        }
+        guard let lastIndex = verified, record.volumeIntent.soleVoter == name else { return nil }
         let database = EtcdDatabase(dataDirectory: data, on: directory.disk)
         // etcd reports an unreadable database itself.
         guard let applied = try? database.consistentIndex(), applied > lastIndex else { return nil }

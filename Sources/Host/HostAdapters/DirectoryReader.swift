@@ -1,3 +1,4 @@
+import Adapters
 import BackupJobs
 import ClusterAPI
 import ClusterModel
@@ -20,6 +21,14 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         in record: ClusterRecord,
         isRunning: Bool
     ) async -> VolumeObservation {
+        observeVolume(of: VolumeOwner(member), in: record, isRunning: isRunning)
+    }
+
+    func observeVolume(
+        of member: VolumeOwner,
+        in record: some VolumeRecord,
+        isRunning: Bool
+    ) -> VolumeObservation {
         let files = directory.member(member.name)
         var lockedBy: String?
         do throws(OperatorError) {
@@ -35,7 +44,7 @@ struct DirectoryReader: VolumeReader, DirectoryPort {
         if !isRunning { volume.diskFault = files.diskFault }
         volume.whereabouts = volumes.witness.observe(files, volume.state)
         // A user may now want to unmount the disk.
-        let isAtRest = record.isMeantToStop || record.accepted.spec.paused
+        let isAtRest = record.volumeIntent.isAtRest
         if !isRunning, isAtRest || volume.diskFault != nil { volumes.witness.release(member.name) }
         volume.lacksDatabase = isRunning && volume.state == .intact && files.lacksDatabase
         // A file may vanish during the walk; the next observation measures again.

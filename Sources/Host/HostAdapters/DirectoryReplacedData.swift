@@ -74,23 +74,23 @@ struct DirectoryReplacedData: ReplacedData, DirectoryPort {
     func evacuate(_ members: [String], in record: ClusterRecord) async throws(OperatorError) {}
 
     func retireOldMembers(of record: ClusterRecord) async throws(OperatorError) {
-        guard let recovery = record.activity.recovery else { return }
+        try retire(record.activity.recovery?.retiring ?? [], of: record)
+    }
+
+    func retire(_ members: [String], of record: some VolumeRecord) throws(OperatorError) {
+        guard let retirement = record.volumeIntent.retirement else { return }
         let now = clocks.wallNow()
-        let survivor = recovery.source?.survivor
-        // The `--undo` of 0.3.0 and earlier finds the directory by these words and those of `note`.
         let rebuilt =
-            recovery.restore.map { "was built anew by restore \($0.id)" }
-            ?? "was recovered from \(survivor ?? "a surviving member")"
-        let skippedSalvage =
-            recovery.restore != nil && recovery.salvaged == nil && recovery.deferred == nil
-        for name in recovery.retiring {
-            let failed = skippedSalvage && name == survivor
+            retirement.restoreID.map { "was built anew by restore \($0)" }
+            ?? "was recovered from \(retirement.survivor ?? "a surviving member")"
+        for name in members {
+            let failed = retirement.skippedSalvage && name == retirement.survivor
             let note = failed ? "no snapshot could be made of this; " : ""
             let stamp = RetiredMarker(
-                why: "\(recovery.why); \(note)the cluster \(rebuilt)",
+                why: "\(retirement.why); \(note)the cluster \(rebuilt)",
                 when: now.description,
                 incarnation: "cluster \(record.clusterID)",
-                restore: recovery.restore.map { .init(id: $0.id, snapshotFailed: failed) }
+                restore: retirement.restoreID.map { .init(id: $0, snapshotFailed: failed) }
             )
             let files = directory.member(name)
             try files.retire(stamp)

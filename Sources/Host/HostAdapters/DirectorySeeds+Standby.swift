@@ -22,14 +22,21 @@ extension DirectorySeeds {
         for member: String,
         in record: ClusterRecord
     ) async throws(OperatorError) -> StandbyPoint? {
-        guard var point = try await stage(fetched, for: member) else { return nil }
+        try await stage(fetched, for: member)
+    }
+
+    package func stage(
+        _ fetched: PreparedRestore?,
+        for member: String
+    ) async throws(OperatorError) -> StandbyPoint? {
+        guard var point = try await apply(fetched, for: member) else { return nil }
         let database = standbyPath(of: member) + "/store/data.mdb"
         point.size = try onDisk { () throws(DiskError) in try directory.disk.status(database)?.size
         }
         return point
     }
 
-    private func stage(
+    private func apply(
         _ fetched: PreparedRestore?,
         for member: String
     ) async throws(OperatorError) -> StandbyPoint? {

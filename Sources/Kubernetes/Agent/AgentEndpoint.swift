@@ -10,9 +10,8 @@ package struct AgentEndpoint: Sendable {
     let pod: String
     let logger: Logger
     let transfer: SnapshotTransfer
-    /// Returns nil if the agent does not serve the path.
-    let route:
-        @Sendable (_ path: String, _ body: [UInt8]) async throws -> (any Encodable & Sendable)?
+    /// Returns JSON, or nil if the agent does not serve the path.
+    let route: @Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8]?
 
     /// Listens until `body` returns.
     ///
@@ -70,7 +69,7 @@ package struct AgentEndpoint: Sendable {
             guard let result = try await route(path, body) else {
                 throw OperatorError(.notFound, "the agent of \(pod) does not serve \(path)")
             }
-            return (200, JSON.encode(result, pretty: false))
+            return (200, result)
         } catch {
             let undecodable = OperatorError(
                 .usage,
@@ -109,9 +108,10 @@ extension MemberAgent {
             [self] path, body in
             switch path {
             case AgentRequest.observePath:
-                return try await observe(observations.decode(body))
+                return JSON.encode(try await observe(observations.decode(body)), pretty: false)
             case AgentRequest.orderPath:
-                return try await execute(JSON.decode(AgentRequest.Execute.self, from: body))
+                let request = try JSON.decode(AgentRequest.Execute.self, from: body)
+                return JSON.encode(try await execute(request), pretty: false)
             case AgentRequest.tracePath:
                 return try trace(for: JSON.decode(AgentRequest.Recipient.self, from: body))
             default: return nil
@@ -127,9 +127,10 @@ extension WorkAgent {
             [self] path, body in
             switch path {
             case AgentRequest.observeWorkPath:
-                return try observe(observations.decode(body))
+                return JSON.encode(try observe(observations.decode(body)), pretty: false)
             case AgentRequest.workOrderPath:
-                return try await execute(JSON.decode(AgentRequest.ExecuteWork.self, from: body))
+                let request = try JSON.decode(AgentRequest.ExecuteWork.self, from: body)
+                return JSON.encode(try await execute(request), pretty: false)
             default: return nil
             }
         }

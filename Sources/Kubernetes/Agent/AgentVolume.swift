@@ -35,7 +35,7 @@ struct AgentVolume: Sendable {
     /// The state of a volume without a sentinel; nil if it has one.
     ///
     /// Such a volume may only have failed to mount, so it never proves a loss (safety rule 5).
-    func blankState(in record: ClusterRecord) -> DirectoryState? {
+    func blankState(in record: some VolumeRecord) -> DirectoryState? {
         let hasData: Bool
         do throws(OperatorError) {
             guard try owner() == nil else { return nil }
@@ -43,7 +43,7 @@ struct AgentVolume: Sendable {
         } catch {
             return .unknown(error.description)
         }
-        let hasRun = record.member(member).map { $0.launched || $0.hasLog } ?? false
+        let hasRun = record.volumeOwner(member)?.hasRun ?? false
         guard hasRun || hasData else { return .gone }
         let message =
             hasData
@@ -52,12 +52,12 @@ struct AgentVolume: Sendable {
         return .unreachable(UnavailableReason(message, isTransient: false))
     }
 
-    func state(in record: ClusterRecord) -> DirectoryState {
+    func state(in record: some VolumeRecord) -> DirectoryState {
         blankState(in: record) ?? files.state(in: record)
     }
 
     /// Writes the sentinel, unless the volume has one. Throws if the member's data should be here.
-    func initialize(for record: ClusterRecord) throws(OperatorError) {
+    func initialize(for record: some VolumeRecord) throws(OperatorError) {
         guard try owner() == nil else { return }
         guard blankState(in: record) == .gone else {
             throw OperatorError(

@@ -1,3 +1,4 @@
+import Adapters
 package import AgentProtocol
 import ClusterAPI
 import ClusterModel
@@ -115,10 +116,10 @@ extension MemberAgent {
             leaveService(for: duration)
         case .stamp(let record):
             try volume.initialize(for: record)
-            try await volumes.memberData.stamp(member, in: record)
+            try volumes.stamp(member, in: record, copy: record.copy())
         case .updateCopy(let record):
-            guard try volume.owner() != nil else { break }
-            if let failure = await volumes.storage.updateCopies(of: record).first { throw failure }
+            guard try volume.owner() != nil, record.volumeOwner(member) != nil else { break }
+            try volume.files.renew(record.copy(), uid: record.uid)
         case .markDamaged(let reason):
             try await volumes.memberData.markDamaged(member, because: reason)
         case .checkUnused:
@@ -139,7 +140,7 @@ extension MemberAgent {
             guard let etcd else {
                 throw OperatorError(.refused, "cannot start \(member): its Pod has no etcd binary")
             }
-            try await volumes.memberData.verifyWAL(of: member, binary: etcd.path, in: record)
+            try await volumes.verifyWAL(of: member, binary: etcd.path, in: record)
         case .checkSpaceToSalvage:
             try await volumes.replacedData.checkSpaceToSalvage(member)
         case .salvage:
@@ -183,10 +184,10 @@ extension MemberAgent {
             // An operator of 0.5.0 requires it for several seeds.
             result.flag = true
             _ = try await volumes.replacedData.clearRecoveryWork()
-        case .stageStandby(var fetched, let sha256, let record):
+        case .stageStandby(var fetched, let sha256, _):
             if fetched != nil { try checkReceived(is: sha256) }
             fetched?.snapshot = AgentVolume.receivedSnapshot
-            result.standby = try await volumes.seeds.stage(fetched, for: member, in: record)
+            result.standby = try await volumes.seeds.stage(fetched, for: member)
             _ = try await volumes.replacedData.clearRecoveryWork()
         case .promoteStandby(let point, let record, let rootUsers, let users):
             let memory = MemoryFiles(directory: volume.directory)
@@ -198,21 +199,20 @@ extension MemberAgent {
             try checkIsSeed(member, in: record)
             try checkReceived(is: sha256)
             try volume.initialize(for: record)
-            try await volumes.memberData.stamp(member, in: record)
+            try volumes.stamp(member, in: record, copy: record.copy())
             try volumes.seeds.install(volume.receivedPath, as: point, for: member)
         case .clearSeed(let record):
             try checkIsSeed(member, in: record)
             result.flag = try await volumes.seeds.clearSeed(member)
         case .clearRecoveryWork:
             result.flag = try await volumes.replacedData.clearRecoveryWork()
-        case .retire(var record):
-            guard record.activity.recovery?.retiring.contains(member) == true else {
+        case .retire(let record):
+            guard record.volumeIntent.retirement?.members.contains(member) == true else {
                 throw OperatorError(.refused, "cannot retire \(member): no recovery replaced it")
             }
             try await checkUnused()
             guard try volume.owner() != nil else { break }
-            record.updateRecovery { $0.retiring = [member] }
-            try await volumes.replacedData.retireOldMembers(of: record)
+            try volumes.retire(member, of: record)
         case .replaceCertificates(let files):
             try certificateWrites.withLock { _ throws(OperatorError) in
                 try volume.replaceCertificates(with: files)
@@ -235,8 +235,8 @@ extension MemberAgent {
     }
 
     /// Keeps the commands that build a seed from touching the data of an existing member.
-    private func checkIsSeed(_ name: String, in record: ClusterRecord) throws(OperatorError) {
-        guard name == identity.member, record.member(name) == nil else {
+    private func checkIsSeed(_ name: String, in record: some VolumeRecord) throws(OperatorError) {
+        guard name == identity.member, record.volumeOwner(name) == nil else {
             throw OperatorError(.refused, "\(identity.member) is not the seed of a recovery")
         }
     }

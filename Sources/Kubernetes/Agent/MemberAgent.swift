@@ -1,3 +1,4 @@
+import Adapters
 package import AgentProtocol
 import ClusterAPI
 import ClusterModel
@@ -120,7 +121,7 @@ package final class MemberAgent: Sendable {
         // Exits are read afterwards, so that a report without a process has its exit.
         let process = await runtime.observe(identity.member)
         await collectExits()
-        let observed = await observeVolume(in: request.record, process: process.state)
+        let observed = observeVolume(in: request.record, process: process.state)
         let slowSyncs = await runtime.takeSlowSyncs(of: identity.member)
         let known = state.withLock { state -> State in
             state.slowSyncs += slowSyncs
@@ -162,16 +163,13 @@ package final class MemberAgent: Sendable {
         return report
     }
 
-    private func observeVolume(
-        in record: ClusterRecord,
-        process: ProcessState
-    ) async -> VolumeObservation {
+    private func observeVolume(in record: AgentRecord, process: ProcessState) -> VolumeObservation {
         if let blank = volume.blankState(in: record) { return VolumeObservation(state: blank) }
         let hasProcess = process != ProcessState.none
         // Testing the data directory's lock could make the running command fail.
         let isInUse = !hasProcess && state.withLock { $0.isBusy }
-        if let member = record.member(identity.member), !isInUse {
-            return await volumes.reader.observe(member, in: record, isRunning: hasProcess)
+        if let member = record.volumeOwner(identity.member), !isInUse {
+            return volumes.observe(member, in: record, isRunning: hasProcess)
         }
         var observed = VolumeObservation(state: volume.files.state(in: record))
         if isInUse { observed.lockedBy = "its agent is still executing an order" }
@@ -260,7 +258,9 @@ package final class MemberAgent: Sendable {
         guard let start, start.podUID == identity.podUID, isRestartDue else { return }
         let now = clocks.monotonicNow()
         state.withLock { $0.lastAutoRestart = now }
-        guard let record = try volume.files.recordCopy(), volume.state(in: record) == .intact
+        let path = volume.files.copyPath
+        guard let copy = try StateFile.load(AgentRecord.Stored.self, at: path, on: volume.disk),
+            volume.state(in: copy.record) == .intact
         else { return }
         logger.warning("restarting the member, because no operator is in contact")
         _ = try launch(start.arguments, as: .existing)

@@ -22,12 +22,12 @@ package enum AgentRequest {
 
     package struct Observe: Sendable, Codable {
         package let recipient: Recipient
-        package let record: ClusterRecord
+        package let record: AgentRecord
         package let cursor: AgentReport.Cursor?
 
         package init(to recipient: Recipient, record: ClusterRecord, cursor: AgentReport.Cursor?) {
             self.recipient = recipient
-            self.record = record
+            self.record = AgentRecord(record)
             self.cursor = cursor
         }
     }

@@ -7,7 +7,8 @@ import FoundationEssentials
 /// with the same names; their comments name the fields of `AgentCommandResult` that they set.
 ///
 /// Agents outlive operator upgrades, and the names of cases and labels are JSON keys. So nothing is
-/// renamed or removed, and new values are optional.
+/// renamed or removed, and new values are optional. Only `seed` and `promoteStandby`, which build a
+/// new member's data, need an agent that can decode the whole record.
 package indirect enum MemberCommand: Sendable, Codable {
     /// Sets `process`. The volume must have its marker file.
     case start(arguments: [String], state: InitialState)
@@ -16,12 +17,12 @@ package indirect enum MemberCommand: Sendable, Codable {
     case stop(gracePeriod: Duration)
     /// Fails the readiness probe for this long, or until the next start. The member keeps serving.
     case leaveService(duration: Duration)
-    case stamp(record: ClusterRecord)
-    case updateCopy(record: ClusterRecord)
+    case stamp(record: AgentRecord)
+    case updateCopy(record: AgentRecord)
     case markDamaged(reason: String)
     case checkUnused
     /// Sets `state`.
-    case state(record: ClusterRecord)
+    case state(record: AgentRecord)
     /// Sets `walEnd`.
     case walEnd
     /// Sets `databaseEnd`.
@@ -30,7 +31,7 @@ package indirect enum MemberCommand: Sendable, Codable {
     case exportChanges(after: Int64)
     /// Sets `version`, if etcd's database has one.
     case clusterVersion
-    case verifyWAL(record: ClusterRecord)
+    case verifyWAL(record: AgentRecord)
     /// Sets `flag`.
     case checkSpaceToSalvage
     /// Sets `salvaged`.
@@ -55,17 +56,17 @@ package indirect enum MemberCommand: Sendable, Codable {
         users: SeedUsers? = nil
     )
     /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
-    case clearSeed(record: ClusterRecord)
+    case clearSeed(record: AgentRecord)
     /// Sets `flag`, to false if it must be repeated.
     case clearRecoveryWork
     /// Refused unless the record's recovery retires the member.
-    case retire(record: ClusterRecord)
+    case retire(record: AgentRecord)
     /// Replaces all files in the directory that `AgentReport.certificates` names.
     case replaceCertificates(files: [CertificateFile])
 
     /// Sets `standby`, if there is data. With `fetched`, applies the received file, if it has this
     /// hash.
-    case stageStandby(fetched: PreparedRestore?, sha256: String?, record: ClusterRecord)
+    case stageStandby(fetched: PreparedRestore?, sha256: String?, record: AgentRecord)
     /// `rootUsers` and `users` are as for `seed`.
     case promoteStandby(
         point: StandbyPoint,
@@ -74,7 +75,7 @@ package indirect enum MemberCommand: Sendable, Codable {
         users: SeedUsers? = nil
     )
     /// Makes the received file, if it has this hash, a copy of the standby's data.
-    case installStandby(point: StandbyPoint, sha256: String, record: ClusterRecord)
+    case installStandby(point: StandbyPoint, sha256: String, record: AgentRecord)
 
     /// The path by which a standby's first member offers its data for `installStandby`.
     package static let stagedFile = "standby/store/data.mdb"

@@ -37,19 +37,26 @@ package final class RequestEncoder: Sendable {
 
     private func encode(
         _ object: some Encodable,
-        adding record: ClusterRecord,
+        adding sent: AgentRecord,
         at keys: [String]
     ) -> [UInt8] {
         var body = JSON.encode(object, pretty: false)
         body[body.count - 1] = UInt8(ascii: ",")
         body += keys.map { "\"\($0)\":" }.joined(separator: "{").utf8
-        body += last.withLock { last in
+        body += encodeRecord(sent)
+        body += repeatElement(UInt8(ascii: "}"), count: keys.count)
+        return body
+    }
+
+    private func encodeRecord(_ sent: AgentRecord) -> [UInt8] {
+        guard let record = sent.whole else { return JSON.encode(sent, pretty: false) }
+        let json: [UInt8] = last.withLock { last in
             if let last, last.record == record { return last.json }
             let json = JSON.encode(record, pretty: false)
             last = (record, json)
             return json
         }
-        body += repeatElement(UInt8(ascii: "}"), count: keys.count)
-        return body
+        let derived = JSON.encode(sent.derived, pretty: false)
+        return JSON.adding(AgentRecord.Key.derived.rawValue, derived, to: json)
     }
 }

@@ -19,6 +19,20 @@ package enum JSON {
         }
     }
 
+    /// Adds a field that is already encoded to a compact object that has at least one field.
+    package static func adding(
+        _ key: String,
+        _ value: some Collection<UInt8>,
+        to object: [UInt8]
+    ) -> [UInt8] {
+        var bytes = object
+        bytes.removeLast()
+        bytes.append(contentsOf: ",\"\(key)\":".utf8)
+        bytes.append(contentsOf: value)
+        bytes.append(UInt8(ascii: "}"))
+        return bytes
+    }
+
     package static func decode<Value: Decodable>(
         _ type: Value.Type,
         from bytes: some Collection<UInt8>

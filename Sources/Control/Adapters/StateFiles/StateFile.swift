@@ -32,6 +32,15 @@ package enum StateFile {
         _ type: Value.Type,
         from bytes: [UInt8]
     ) throws(Unusable) -> Value {
+        let json = try body(of: bytes)
+        do {
+            return try JSON.decode(type, from: json)
+        } catch {
+            throw Unusable(reason: "cannot decode the content: \(error)")
+        }
+    }
+
+    private static func body(of bytes: [UInt8]) throws(Unusable) -> ArraySlice<UInt8> {
         var rest = bytes[...]
         guard take("{\"format\":", from: &rest) else {
             throw Unusable(reason: "not a state file")
@@ -58,10 +67,16 @@ package enum StateFile {
         guard checksum(body) == sum else {
             throw Unusable(reason: "checksum mismatch")
         }
-        do {
-            return try JSON.decode(type, from: body)
+        return body
+    }
+
+    /// The file's JSON, checked but not decoded; nil if the file does not exist.
+    package static func body(at path: String, on disk: any Disk) throws(OperatorError) -> [UInt8]? {
+        guard let bytes = try read(path, on: disk) else { return nil }
+        do throws(Unusable) {
+            return Array(try body(of: bytes))
         } catch {
-            throw Unusable(reason: "cannot decode the content: \(error)")
+            throw failure(error, at: path)
         }
     }
 
@@ -95,15 +110,19 @@ package enum StateFile {
         do throws(Unusable) {
             return try decode(type, from: bytes)
         } catch {
-            let restore =
-                "restore it from a copy if you have one (\(path).previous is the previous version)"
-            throw OperatorError(
-                .state,
-                "cannot load the state file: \(error.reason)",
-                at: path,
-                remedy: error.isTooNew ? "upgrade the operator" : restore
-            )
+            throw failure(error, at: path)
         }
+    }
+
+    private static func failure(_ error: Unusable, at path: String) -> OperatorError {
+        let restore =
+            "restore it from a copy if you have one (\(path).previous is the previous version)"
+        return OperatorError(
+            .state,
+            "cannot load the state file: \(error.reason)",
+            at: path,
+            remedy: error.isTooNew ? "upgrade the operator" : restore
+        )
     }
 
     /// Replaces the file atomically and durably. The old content, if readable, is kept as

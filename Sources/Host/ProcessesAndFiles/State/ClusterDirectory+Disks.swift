@@ -1,4 +1,5 @@
-package import ClusterModel
+package import Adapters
+import ClusterModel
 package import DiskIO
 
 /// Members may have their own disks (`spec.storage.paths`). One that hangs or fails must not keep
@@ -44,9 +45,9 @@ extension ClusterDirectory {
 extension MemberDirectory {
     /// Whether the member's data would be on NFS. Nil once the cluster has started, and if the disk
     /// cannot be examined, which the bootstrap reports when it writes there.
-    package func isOnNFS(in record: ClusterRecord) -> Bool? {
-        guard record.activity == .planned else { return nil }
-        guard let storagePath = record.member(member)?.disk else {
+    package func isOnNFS(in record: some VolumeRecord) -> Bool? {
+        guard record.volumeIntent.isPlanned else { return nil }
+        guard let storagePath = record.volumeOwner(member)?.disk else {
             return try? cluster.disk.isNFS(path)
         }
         return try? cluster.disk(at: storagePath).isNFS(storagePath)

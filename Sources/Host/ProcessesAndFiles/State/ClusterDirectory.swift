@@ -95,10 +95,10 @@ package struct ClusterDirectory: Sendable {
     /// matter only if the record itself is lost before the member's next start.
     package func renewCopies(_ record: ClusterRecord) -> [OperatorError] {
         if record.isExternal { return [] }
-        let copy = RecordCopy(of: record, encoder)
+        let copy = encoder.encode(record.copyForVolumes)
         return record.members.compactMap { known in
             do throws(OperatorError) {
-                try member(known.name).renew(copy)
+                try member(known.name).renew(copy, uid: record.uid)
                 return nil
             } catch {
                 return error

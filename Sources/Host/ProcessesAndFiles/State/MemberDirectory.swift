@@ -1,4 +1,4 @@
-import Adapters
+package import Adapters
 import ClusterAPI
 package import ClusterModel
 package import Controller
@@ -16,6 +16,9 @@ package struct MemberDirectory: Sendable {
     package var data: String { path + "/data" }
     package var log: String { path + "/log/member.log" }
 
+    /// The member's copy of the cluster record, from which a lost `cluster.json` can be rebuilt.
+    package var copyPath: String { path + "/record.json" }
+
     private var damageMarker: String { path + "/damaged" }
 
     private var disk: any Disk { cluster.disk }
@@ -26,7 +29,7 @@ package struct MemberDirectory: Sendable {
         var cluster: String
         package var uid: String
 
-        init(of member: String, _ record: ClusterRecord) {
+        init(of member: String, _ record: some VolumeRecord) {
             self.member = member
             cluster = record.cluster.description
             uid = record.uid
@@ -37,9 +40,8 @@ package struct MemberDirectory: Sendable {
         try StateFile.load(Identity.self, at: path + "/identity.json", on: disk)
     }
 
-    /// The member's copy of the cluster record, from which a lost `cluster.json` can be rebuilt.
     package func recordCopy() throws(OperatorError) -> ClusterRecord? {
-        try StateFile.load(ClusterRecord.self, at: path + "/record.json", on: disk)
+        try StateFile.load(ClusterRecord.self, at: copyPath, on: disk)
     }
 
     /// Whether `data/` contains any file, valid or not.
@@ -123,6 +125,14 @@ package struct MemberDirectory: Sendable {
     /// the member from starting.
     @discardableResult
     package func stamp(_ current: ClusterRecord) throws(OperatorError) -> OperatorError? {
+        try stamp(current, copy: cluster.encoder.encode(current.copyForVolumes))
+    }
+
+    /// - Parameter copy: The content of `record.json`.
+    package func stamp(
+        _ current: some VolumeRecord,
+        copy: [UInt8]
+    ) throws(OperatorError) -> OperatorError? {
         let identity = Identity(of: member, current)
         let old = try self.identity()
         if let old, old != identity {
@@ -140,7 +150,7 @@ package struct MemberDirectory: Sendable {
         try cluster.createDirectory(path + "/log")
         var problem: OperatorError?
         do throws(OperatorError) {
-            try write(RecordCopy(of: current, cluster.encoder))
+            try write(copy)
         } catch {
             problem = error
         }
@@ -149,20 +159,20 @@ package struct MemberDirectory: Sendable {
     }
 
     /// Updates the member's copy of the record, if it has one.
-    func renew(_ copy: RecordCopy) throws(OperatorError) {
+    package func renew(_ copy: [UInt8], uid: String) throws(OperatorError) {
         // If the disk is not mounted, an existing copy would look absent and stay stale.
-        if let problem = cluster.sentinelProblem(copy.uid) {
+        if let problem = cluster.sentinelProblem(uid) {
             throw OperatorError(.state, problem, at: path)
         }
-        let status = try onDisk { () throws(DiskError) in try disk.status(path + "/record.json") }
+        let status = try onDisk { () throws(DiskError) in try disk.status(copyPath) }
         if status != nil { try write(copy) }
     }
 
-    private func write(_ copy: RecordCopy) throws(OperatorError) {
+    private func write(_ copy: [UInt8]) throws(OperatorError) {
         // An unreadable copy is rewritten.
-        let known = try? disk.read(path + "/record.json", maxSize: copy.bytes.count)
-        if known == copy.bytes { return }
-        try StateFile.save(bytes: copy.bytes, at: path + "/record.json", on: disk)
+        let known = try? disk.read(copyPath, maxSize: copy.count)
+        if known == copy { return }
+        try StateFile.save(bytes: copy, at: copyPath, on: disk)
     }
 
     /// Moves a removed member's directory to the cluster's trash. A missing directory counts as
@@ -170,8 +180,10 @@ package struct MemberDirectory: Sendable {
     ///
     /// - Returns: The path in the trash, or nil if there was nothing to move.
     @discardableResult
-    package func discard(at when: String, of record: ClusterRecord) throws(OperatorError) -> String?
-    {
+    package func discard(
+        at when: String,
+        of record: some VolumeRecord
+    ) throws(OperatorError) -> String? {
         let claim = try claimToMove()
         defer { claim?.release() }
         // A user may have swapped directories since they were observed.
@@ -243,7 +255,7 @@ package struct MemberDirectory: Sendable {
 
     /// Classifies the directory. Every state but `unknown` needs evidence (safety rule 5, proven
     /// loss).
-    package func state(in record: ClusterRecord) -> DirectoryState {
+    package func state(in record: some VolumeRecord) -> DirectoryState {
         if let problem = cluster.sentinelProblem(record.uid) { return .unknown(problem) }
         do throws(DiskError) {
             if let link = try danglingLink() {
@@ -252,7 +264,7 @@ package struct MemberDirectory: Sendable {
             }
             guard let status = try disk.status(path) else {
                 // An aside name is never a member's name, so the recursion stops there.
-                let isMovedAside = record.member(member) != nil && isAside(record)
+                let isMovedAside = record.volumeOwner(member) != nil && isAside(record)
                 return isMovedAside ? .aside : .gone
             }
             guard status.isDirectory else { return .foreign("\(path) is not a directory") }
@@ -265,7 +277,7 @@ package struct MemberDirectory: Sendable {
             if let identity = stamped {
                 // A user may have swapped only `data/`, so the WAL overrides the identity file.
                 let owner = try loggedOwner(in: record) ?? identity.member
-                if identity.uid == record.uid, owner != member, record.member(owner) != nil {
+                if identity.uid == record.uid, owner != member, record.volumeOwner(owner) != nil {
                     return .misplaced(owner: owner)
                 }
                 guard owner == member, identity.uid == record.uid else {
@@ -299,12 +311,13 @@ package struct MemberDirectory: Sendable {
     }
 
     /// Only a user can know that a copy is current, and an older one would undo writes.
-    private func advice(onDangling link: String, in record: ClusterRecord) throws(DiskError)
-        -> String
-    {
+    private func advice(
+        onDangling link: String,
+        in record: some VolumeRecord
+    ) throws(DiskError) -> String {
         let advice = "\(link) is a dangling link; mount the disk that it points to"
         guard link == path else { return advice }
-        for directory in record.accepted.spec.storage.paths {
+        for directory in record.storagePaths {
             let copy = "\(directory)/etcd-operator-\(record.uid)/\(member)"
             guard try disk.status(copy) != nil else { continue }
             return "\(advice), or if you copied that disk after the member last ran, run "
@@ -313,7 +326,7 @@ package struct MemberDirectory: Sendable {
         return advice
     }
 
-    private func isAside(_ record: ClusterRecord) -> Bool {
+    private func isAside(_ record: some VolumeRecord) -> Bool {
         cluster.member(aside(member)).state(in: record) == .misplaced(owner: member)
     }
 
@@ -365,13 +378,13 @@ package struct MemberDirectory: Sendable {
         try onDisk { () throws(DiskError) in try loggedOwner(in: record) }
     }
 
-    private func loggedOwner(in record: ClusterRecord) throws(DiskError) -> String? {
+    private func loggedOwner(in record: some VolumeRecord) throws(DiskError) -> String? {
         guard let segment = try firstSegment(),
             let owner = try Survivor.owner(ofSegment: segment, on: disk),
             String(owner.cluster, radix: 16) == record.clusterID
         else { return nil }
         let id = EtcdMemberID(owner.member)
-        return record.members.first { $0.id == id }?.name
+        return record.volumeOwners.first { $0.id == id }?.name
     }
 }
 

@@ -16,7 +16,7 @@ struct PodMemberData: MemberData, PodPort {
     }
 
     func stamp(_ member: String, in record: ClusterRecord) async throws(OperatorError) {
-        try await send(.stamp(record: record), to: member)
+        try await send(.stamp(record: AgentRecord(copying: record)), to: member)
     }
 
     func checkUnused(_ member: String) async throws(OperatorError) {
@@ -61,7 +61,7 @@ struct PodMemberData: MemberData, PodPort {
         binary: String,
         in record: ClusterRecord
     ) async throws(OperatorError) {
-        try await send(.verifyWAL(record: record), to: member)
+        try await send(.verifyWAL(record: AgentRecord(record)), to: member)
     }
 
     func move(

@@ -46,7 +46,7 @@ struct PodReplacedData: ReplacedData, PodPort {
         await agents.inspect(member, in: record)
         guard isReachable(member) else { return }
         await context.logger.warnOnFailure("cannot mark an old member's data as retired") {
-            try await send(.retire(record: record), to: member)
+            try await send(.retire(record: AgentRecord(record)), to: member)
         }
     }
 

@@ -19,7 +19,8 @@ extension PodSeeds {
                 to: [.member(member)]
             )
         }
-        let order = MemberCommand.stageStandby(fetched: fetched, sha256: digest, record: record)
+        let sent = AgentRecord(record)
+        let order = MemberCommand.stageStandby(fetched: fetched, sha256: digest, record: sent)
         return try await send(order, to: member).standby
     }
 
@@ -32,7 +33,8 @@ extension PodSeeds {
             to: targets
         )
         _ = try await names.concurrentMap { [self] name throws(OperatorError) in
-            try await send(.installStandby(point: point, sha256: digest, record: record), to: name)
+            let sent = AgentRecord(copying: record)
+            try await send(.installStandby(point: point, sha256: digest, record: sent), to: name)
         }
     }
 

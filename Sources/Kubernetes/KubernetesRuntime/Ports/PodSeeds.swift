@@ -49,7 +49,8 @@ struct PodSeeds: SeedBuilder, PodPort {
         await agents.inspect(member, in: record)
         let known = agents[member]
         if known.evidence.report != nil {
-            return try await send(.clearSeed(record: record), to: member).required(\.flag)
+            let order = MemberCommand.clearSeed(record: AgentRecord(record))
+            return try await send(order, to: member).required(\.flag)
         }
         if known.evidence.readError == nil, known.evidence.claim?.isUnbound ?? true {
             return true

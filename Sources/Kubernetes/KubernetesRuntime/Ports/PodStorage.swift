@@ -31,13 +31,16 @@ struct PodStorage: ClusterStorage, PodPort {
     func updateCopies(of record: ClusterRecord) async -> [OperatorError] {
         runtime.record.withLock { $0 = record }
         var errors: [OperatorError] = []
+        var encoded: AgentRecord?
         for name in record.members.map(\.name) {
             let known = agents[name]
             guard known.evidence.report?.volume.state == .intact, known.copy != record else {
                 continue
             }
             do throws(OperatorError) {
-                try await send(.updateCopy(record: record), to: name)
+                let sent = encoded ?? AgentRecord(copying: record)
+                encoded = sent
+                try await send(.updateCopy(record: sent), to: name)
                 agents.update(name) { $0.copy = record }
             } catch {
                 errors.append(error)

@@ -34,7 +34,7 @@ struct AgentPort: AgentConnection {
     func trace() async throws(OperatorError) -> TraceReport {
         await process.delay()
         let container = try await connect()
-        return try agent(in: container).trace(for: recipient)
+        return try TraceReport(json: agent(in: container).trace(for: recipient))
     }
 
     func send(

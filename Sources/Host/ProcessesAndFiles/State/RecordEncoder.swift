@@ -2,27 +2,6 @@ import Adapters
 import ClusterModel
 import Synchronization
 
-/// The content of `record.json`, which each member's directory holds in case the record is lost.
-struct RecordCopy {
-    let uid: String
-    let bytes: [UInt8]
-
-    init(of current: ClusterRecord, _ encoder: RecordEncoder) {
-        // Normalize the fields that change as members start, so that each start does not rewrite
-        // the copies.
-        var record = current
-        if record.activity == .planned { record.advance(.start) }
-        for index in record.members.indices {
-            // A member without a configuration has never run.
-            guard record.members[index].launch != nil else { continue }
-            record.members[index].launched = true
-            record.members[index].hasLog = true
-        }
-        uid = record.uid
-        bytes = encoder.encode(record)
-    }
-}
-
 /// Encodes the record of one cluster and caches the result. The members' copies usually equal
 /// `cluster.json`, the same bytes go to several files, and most reads find a file unchanged.
 final class RecordEncoder: Sendable {
