@@ -192,6 +192,44 @@ private func parsed(_ text: String) throws -> Object { try Object(json: Array(te
 }
 
 @Suite struct ResourceQuotaTests {
+    @Test(arguments: [
+        ("requested: pods=1, used: pods=3, limited: pods=3", true),
+        ("requested: pods=1, used: pods=3, limited: pods=2", false),
+        ("requested: limits.cpu=110m, used: limits.cpu=330m, limited: limits.cpu=330m", true),
+        // A LimitRange has given a new sidecar its default.
+        ("requested: limits.cpu=610m, used: limits.cpu=330m, limited: limits.cpu=500m", false),
+        (
+            "requested: memory=512Mi,pods=1, used: memory=768Mi,pods=3, limited: memory=1Gi,pods=3",
+            true
+        ),
+        (
+            "requested: memory=513Mi,pods=1, used: memory=768Mi,pods=3, limited: memory=1Gi,pods=3",
+            false
+        ),
+        ("requested: requests.a/gpu=1, used: requests.a/gpu=1, limited: requests.a/gpu=1", false),
+        ("in other words", false),
+    ])
+    func `a quota's refusal is overruled only by the amounts that it states`(
+        amounts: String,
+        isLifted: Bool
+    ) {
+        let resources: Object = ["requests": ["memory": "256Mi"], "limits": ["cpu": "100m"]]
+        var old: Object = ["spec": ["containers": [["name": "member", "resources": resources]]]]
+        old["spec", "overhead", "cpu"] = "10m"
+        let message = "pods \"db-0-next\" is forbidden: exceeded quota: full, \(amounts)"
+        let refusal = QuotaRefusal(APIError(status: 403, message: message))
+        #expect((refusal?.isLifted(byDeleting: old) ?? false) == isLifted)
+    }
+
+    @Test func `a quota for cross-namespace affinity counts only a Pod that has such a rule`() {
+        let quota: Object = ["spec": ["scopes": ["CrossNamespacePodAffinity"]]]
+        var pod: Object = [:]
+        #expect(!quota.counts(pod))
+        pod["spec", "affinity", "podAffinity", "preferredDuringSchedulingIgnoredDuringExecution"] =
+            [["podAffinityTerm": ["namespaces": ["shop"]]]]
+        #expect(quota.counts(pod))
+    }
+
     @Test func `a quota for one PriorityClass does not count a Pod of another`() {
         var quota: Object = [:]
         #expect(quota.counts([:]))

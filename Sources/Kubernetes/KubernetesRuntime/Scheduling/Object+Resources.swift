@@ -23,8 +23,35 @@ extension Object {
         self["resources", "limits", resource].amount
     }
 
-    /// Whether this ResourceQuota's scopes select a Pod. An edit can change only its PriorityClass
-    /// and whether it is best-effort, so other scopes are taken to match.
+    /// At least what this Pod counts toward one entry of a ResourceQuota, such as `limits.cpu`.
+    func share(ofQuota entry: String) -> Double {
+        if entry == "pods" || entry == "count/pods" { return 1000 }
+        let isLimit = entry.hasPrefix("limits.")
+        let resource = String(entry.trimmingPrefix(isLimit ? "limits." : "requests."))
+        let sidecars = self["spec", "initContainers"].items.filter {
+            $0["restartPolicy"] == "Always"
+        }
+        let amounts: [Double] = (self["spec", "containers"].items + sidecars).compactMap {
+            isLimit ? $0.limit(of: resource) : $0.request(of: resource)
+        }
+        if isLimit, amounts.isEmpty { return 0 }
+        return amounts.reduce(self["spec", "overhead", resource].amount ?? 0, +)
+    }
+
+    private var hasCrossNamespaceAffinity: Bool {
+        ["podAffinity", "podAntiAffinity"].contains { kind in
+            let rules = self["spec", "affinity", kind]
+            let required = rules["requiredDuringSchedulingIgnoredDuringExecution"].items
+            let preferred = rules["preferredDuringSchedulingIgnoredDuringExecution"].items
+            let terms: [Object] = required + preferred.map { $0["podAffinityTerm"] }
+            return terms.contains {
+                !$0["namespaces"].items.isEmpty || !$0["namespaceSelector"].isNull
+            }
+        }
+    }
+
+    /// Whether this ResourceQuota's scopes select a Pod. Those that no edit can change are taken to
+    /// match.
     package func counts(_ pod: Object) -> Bool {
         let plain: [Object] = self["spec", "scopes"].items.map {
             ["scopeName": $0, "operator": "Exists"]
@@ -38,6 +65,7 @@ extension Object {
             switch (scope["scopeName"].stringValue, scope["operator"].stringValue) {
             case ("BestEffort", _): !hasResources
             case ("NotBestEffort", _): hasResources
+            case ("CrossNamespacePodAffinity", _): pod.hasCrossNamespaceAffinity
             case ("PriorityClass", "In"): scope["values"].items.contains(name)
             case ("PriorityClass", "NotIn"): !scope["values"].items.contains(name)
             case ("PriorityClass", "Exists"): !name.isNull

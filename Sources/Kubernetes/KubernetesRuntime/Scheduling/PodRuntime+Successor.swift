@@ -112,7 +112,9 @@ extension PodRuntime {
         } catch {
             // Both errors come after all other checks have passed.
             if error.isConflict { return (nil, nil) }
-            if error.exceedsQuota, try await fitsQuotas(pod, despite: error) { return (nil, nil) }
+            if let refusal = QuotaRefusal(error), try await fitsQuotas(pod, despite: refusal) {
+                return (nil, nil)
+            }
             if let amended = ClusterObjects.amend(pod, after: error) {
                 return try await dryRun(amended)
             }
@@ -122,18 +124,20 @@ extension PodRuntime {
         }
     }
 
-    private func fitsQuotas(_ pod: Object, despite refusal: APIError) async throws(OperatorError)
+    private func fitsQuotas(_ pod: Object, despite refusal: QuotaRefusal)
+        async throws(OperatorError)
         -> Bool
     {
-        guard let old = try await reader.read(.pods, pod.name) else { return false }
+        guard let old = try await reader.read(.pods, pod.name), refusal.isLifted(byDeleting: old)
+        else { return false }
         let quotas = try await requesting {
             try await context.api.send(APIRequest(.list, .quotas, namespace: namespace))
         }
         return quotas["items"].items.allSatisfy { quota in
-            // A quota with scopes may be for other Pods.
+            if quota.name == refusal.quota { return quota.counts(old) }
+            // Only the first refusal is stated, and a quota with scopes may be for other Pods.
             let isScoped = !quota["spec", "scopes"].isNull || !quota["spec", "scopeSelector"].isNull
-            return isScoped && !refusal.message.contains(quota.name)
-                || quota.counts(old) && quota.admits(pod, insteadOf: old)
+            return isScoped || quota.admits(pod, insteadOf: old)
         }
     }
 }

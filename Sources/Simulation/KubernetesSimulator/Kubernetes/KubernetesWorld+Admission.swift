@@ -25,7 +25,9 @@ extension KubernetesWorld {
             throw APIError(status: 500, reason: "InternalError", message: "failed calling webhook")
         }
         if isActive(.podQuota), store.all(.pods).count >= podQuota {
-            let message = "exceeded quota: \(Self.quotaName)"
+            let message =
+                "exceeded quota: \(Self.quotaName), requested: pods=1, "
+                + "used: pods=\(store.all(.pods).count), limited: pods=\(podQuota)"
             throw APIError(status: 403, reason: "Forbidden", message: message)
         }
     }
