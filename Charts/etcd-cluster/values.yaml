@@ -46,6 +46,15 @@ fullnameOverride: ""
 commonLabels: {}
 commonAnnotations: {}
 
+# One EtcdUser for each entry, with that name. They need auth.enabled. An entry has the fields of
+# the EtcdUser's spec, except cluster:
+#
+#   users:
+#     shop:
+#       permissions: [{prefix: /shop/, access: ReadWrite}]
+#       secretNamespaces: [shop]
+users: {}
+
 # Creates the PersistentVolumeClaim NAME-backups and makes it the backup store. Uninstalling keeps
 # it, but deleting the namespace does not. For S3, Azure, Google Cloud Storage or a claim of your
 # own, set backup.store instead. For a copy in one of those, set backup.secondary.store.

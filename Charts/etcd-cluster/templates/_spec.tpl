@@ -30,7 +30,7 @@ might drop with only a warning. Takes a list of files/fields.yaml, the value's p
 
 {{/* Nothing here may depend on the chart's version: a changed spec can restart the members. */}}
 {{- define "etcd-cluster.spec" -}}
-{{- $spec := omit .Values "enabled" "global" "nameOverride" "fullnameOverride" "commonLabels" "commonAnnotations" "backupVolume" "monitoring" | deepCopy }}
+{{- $spec := omit .Values "enabled" "global" "nameOverride" "fullnameOverride" "commonLabels" "commonAnnotations" "backupVolume" "monitoring" "users" | deepCopy }}
 {{- include "etcd-cluster.clean" (list (.Files.Get "files/fields.yaml" | fromYaml) "spec" $spec) }}
 
 {{- /* With these keys, Helm or Argo CD would take the operator's PVCs and Secrets for its own. */}}

@@ -1,5 +1,6 @@
 """Checks Charts/etcd-cluster. monitoring.chart runs its rules and relabelings."""
 
+import json
 import re
 import unittest
 from typing import Any
@@ -72,6 +73,23 @@ class ClusterChart(unittest.TestCase):
         [values] = documents((CLUSTER / "values.yaml").read_text())
         shared = {*values, "enabled", "global"} & set(fields["spec"])
         self.assertEqual(shared, {"commonLabels", "commonAnnotations"})
+
+    def test_each_user_becomes_an_etcduser_of_the_cluster(self) -> None:
+        shop = {"permissions": [{"prefix": "/shop/", "access": "Read"}], "secretNamespaces": ["a"]}
+        objects = render(CLUSTER, users={"shop": shop, "cart": {}, "gone": None}, **PLAINTEXT)
+        found = {user["metadata"]["name"]: user["spec"] for user in of_kind("EtcdUser", objects)}
+        cluster = {"cluster": "app-etcd-cluster"}
+        self.assertEqual(found, {"shop": shop | cluster, "cart": cluster})
+        self.assertEqual(of_kind("EtcdCluster", objects)[0]["spec"], PLAINTEXT)
+        with self.assertRaisesRegex(CommandFailed, "permission"):
+            render(CLUSTER, users={"shop": {"permission": []}}, **PLAINTEXT)
+
+    def test_a_user_may_have_every_field_of_the_spec(self) -> None:
+        [crd] = documents((ROOT / "Manifests/crds/etcdusers.yaml").read_text())
+        spec = crd["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]
+        users = json.loads((CLUSTER / "values.schema.json").read_text())["properties"]["users"]
+        allowed = users["additionalProperties"]["properties"]
+        self.assertEqual({*allowed, "cluster"}, set(spec["properties"]))
 
     def test_each_enabled_alias_is_a_cluster_of_its_own(self) -> None:
         with parent(CLUSTER, "etcd", "etcdEvents", "spare") as chart:
