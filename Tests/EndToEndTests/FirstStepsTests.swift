@@ -241,14 +241,17 @@ extension EndToEndTests {
                 )
             }
             for (line, expected) in [
-                ("endpoints", "http://"), ("top", "USER"), ("usage", "/shop/"),
+                ("endpoints", "http://"), ("top --all", "USER"), ("usage", "/shop/"),
                 ("backup list", "full-"), ("get", "embedded"),
             ] {
                 let outcome = try await run(line)
                 #expect(outcome.output.contains(expected), "\(line): \(outcome.errors)")
             }
             try await eventually("top names the operator's health checks", within: .seconds(60)) {
-                try await run("top").output.contains("(health-check)")
+                try await run("top --all").output.contains("(health-check)")
+            }
+            try await eventually("top leaves them out unless asked", within: .seconds(60)) {
+                try await run("top").errors.contains("--all lists the operator")
             }
             // The cluster is found, and the downtime refused.
             for name in ["quickstart", "--cluster quickstart"] {

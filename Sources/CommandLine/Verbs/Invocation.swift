@@ -109,7 +109,9 @@ struct Invocation {
         let completed = names.first { word.count > 1 && $0.hasPrefix(word) }
         let parent = ([root._commandName] + verbs).joined(separator: " ")
         var remedy = "run `\(parent) --help` to list commands"
-        if let meant = Self.synonyms[word] {
+        if kind == .kubectl, verbs.isEmpty, word == "get" || Self.synonyms[word] == ["get"] {
+            remedy = "use `kubectl get etcdclusters`, or etcdusers or etcdbackups"
+        } else if let meant = Self.synonyms[word] {
             // A similar spelling would mislead: `stop` is no typo of `top`.
             let known = meant.filter { command in
                 names.contains(String(command.prefix { $0 != " " }))

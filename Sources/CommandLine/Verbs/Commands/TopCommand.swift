@@ -14,8 +14,8 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
             Lists clients by user and address, summed over the members. Rates cover the last \
             5 to 10 seconds. TIME/S is the duration of a client's requests per second, and \
             PREFIX is where it works most. In a terminal, the table refreshes every 2 seconds. \
-            The operator is a client too: it checks health, and watches all keys for \
-            spec.backup.continuous.
+            The operator, health checks and this command are left out, unless they share a \
+            row with another client.
 
             Needs the embedded engine, and the root role if the cluster uses authentication.
 
@@ -37,6 +37,9 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
     @Option(help: "How many clients to list; 0 lists all.")
     var limit: UInt32 = 20
 
+    @Flag(help: "Also list the operator, health checks and this command.")
+    var all = false
+
     @Flag(help: "Print one table, even in a terminal.")
     var once = false
 
@@ -50,7 +53,7 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
         let found = try source.cluster(words)
         let cluster = try found.resource()
         try await found.connect(to: try Self.members(of: cluster), of: cluster) { urls, access in
-            try await show(at: urls, access, podAt: found.podFinder())
+            try await show(cluster.name, at: urls, access, podAt: found.podFinder())
         }
     }
 
@@ -74,6 +77,7 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
     }
 
     private func show(
+        _ cluster: ClusterName,
         at urls: [String],
         _ access: ClusterAccess,
         podAt: (_ address: String) throws -> String?
@@ -88,13 +92,22 @@ package struct TopCommand<Source: ClusterSource>: AsyncParsableCommand {
             guard !responses.isEmpty else {
                 throw CommandFailure(.failed, failures.joined(separator: "; "))
             }
-            let all = ClientRow.ranked(responses, by: sortBy)
-            var rows = Array(all.prefix(limit == 0 ? .max : Int(limit)))
-            for position in rows.indices { rows[position].pod = try podAt(rows[position].address) }
+            var unlisted = ClientRow.ranked(responses, by: sortBy)[...]
+            var rows: [ClientRow] = []
+            if !all { unlisted.removeAll { $0.isOperators(in: cluster) } }
+            while limit == 0 || rows.count < limit, var row = unlisted.popFirst() {
+                row.pod = try podAt(row.address)
+                if all || !row.isOperators(in: cluster) { rows.append(row) }
+            }
             if refreshes { Terminal.standardOutput.write(bytes: Array("\u{1B}[H\u{1B}[J".utf8)) }
             Terminal.standardOutput.write(output.text(of: rows, asList: true))
-            if rows.count < all.count {
-                let rest = all.count - rows.count
+            if rows.isEmpty, !all, output.format.isTable {
+                Terminal.standardError.write(
+                    "note: no client is active; --all lists the operator\n"
+                )
+            }
+            if !unlisted.isEmpty {
+                let rest = unlisted.count
                 Terminal.standardError.write("note: \(rest) more; --limit 0 lists all\n")
             }
             for failure in failures {

@@ -1,5 +1,6 @@
 import ArgumentParser
 import ClusterAPI
+import Controller
 import EtcdProto
 
 /// A user at an address, as `top` prints it: summed over the members, and per second.
@@ -60,6 +61,17 @@ struct ClientRow: Printable {
         ]
         values.merge(more, uniquingKeysWith: +)
         prefixes[usage.hottestPrefix, default: 0] += usage.prefixWeight
+    }
+
+    /// Whether this is the operator, its jobs or `top` itself. Without authentication, they are
+    /// known by the work Pod's name, or by sending a few requests that touch no user's key.
+    func isOperators(in cluster: ClusterName) -> Bool {
+        if user == Account.operatorName || pod == "\(cluster.namespace)/\(cluster.name)-work" {
+            return true
+        }
+        return prefixes.keys.allSatisfy { $0.isEmpty || $0 == "health" } && self[.requests] < 10
+            && self[.watches] + self[.leases] + self[.errors] == 0 && self[.logins] < 1
+            && self[.sent] < 65_536
     }
 
     private var hottestPrefix: String { prefixes.max { $0.value < $1.value }?.key ?? "" }
