@@ -8,8 +8,11 @@ image:
   digest: ""
   pullPolicy: IfNotPresent
 
-# For the operator's Pods. Members use spec.pod.imagePullSecrets of their EtcdCluster.
+# For the operator's Pods.
 imagePullSecrets: []
+# For the new Pods of all clusters, besides their spec.pod.imagePullSecrets, such as
+# [{name: registry}]. Each cluster's namespace needs its own Secret of that name.
+memberImagePullSecrets: []
 
 # Objects are named RELEASE-etcd-operator. These replace the second part and the whole name.
 # Set them only at install: the Deployment's selector and the Lease's name depend on them.

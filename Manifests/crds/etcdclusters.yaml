@@ -2847,6 +2847,9 @@ spec:
                   blockedBy:
                     type: string
                     description: One-word reason why the operator is blocked. See the conditions for details.
+                  restoreCaveat:
+                    type: string
+                    description: What a restore would wait for, or give up, if requested now.
                   jobs:
                     type: array
                     items:

@@ -123,6 +123,15 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
                 maxLength: 253
                 description: Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only.
+              secretNamespaces:
+                type: array
+                maxItems: 32
+                items:
+                  type: string
+                  pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                  maxLength: 63
+                x-kubernetes-list-type: set
+                description: Other namespaces that get a copy of the Secret. Each must consent by creating an empty Secret of that name, as status.copies says. Kubernetes only.
               secretLabels:
                 type: object
                 maxProperties: 64
@@ -266,6 +275,26 @@ spec:
               secretName:
                 type: string
                 description: Secret that holds the credentials.
+              copies:
+                type: array
+                description: Its copies in spec.secretNamespaces.
+                x-kubernetes-list-type: map
+                x-kubernetes-list-map-keys:
+                - namespace
+                items:
+                  type: object
+                  required:
+                  - namespace
+                  properties:
+                    namespace:
+                      type: string
+                      description: Namespace of the copy.
+                    upToDate:
+                      type: boolean
+                      description: Whether it had the Secret's data when it was last checked.
+                    message:
+                      type: string
+                      description: What it is waiting for.
               usage:
                 type: object
                 description: Current keys that the user may write.

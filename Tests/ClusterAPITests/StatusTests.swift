@@ -105,6 +105,7 @@ import Testing
             $0.endpoints = ["e"]
             $0.plan = PlanStatus(next: "n", reason: "r", waitingFor: "w", blockedBy: "b")
         }
+        status.plan?.restoreCaveat = "c"
         status.plan?.jobs = ["j"]
         status.plan?.objects = ["o"]
         status.set(.ready, .true, reason: "R", message: "m", at: noon)

@@ -45,6 +45,7 @@ import Testing
             "ledgerVersion": "1", "formerRestarts": #"["a"]"#, "scheduleOffset": "3",
             "sourceFolder": #"{"device":1,"inode":2}"#,
             "spentRestore": #""a""#,
+            "credentialCopies": #"[{"namespace":"n","secret":"s","user":"u"}]"#,
             "origins": json([TimelineOrigin(timeline, .empty, began: time)]),
             "adoption": json(adoption), "lastDataLoss": json(loss), "rollout": json(rollout),
             "inheritance": json(InheritedMetadata()), "ledger": json(UserLedger(names: ["a"])),

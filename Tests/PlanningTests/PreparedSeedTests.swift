@@ -71,6 +71,58 @@ import Testing
         }
     }
 
+    /// The seed is built, and the nodes of these members have been away for so long.
+    private func away(_ indices: [Int], for seconds: Int = 300) -> Observation {
+        var seen = reserved()
+        seen.seedBuild = SeedBuild(seed: "orders-3", restore: Self.prepared, at: .zero)
+        var absence = UnavailableReason("its node is not ready", isTransient: false)
+        absence.isNodeAway = true
+        for index in indices {
+            seen = seen.unreachable(index, for: .seconds(seconds))
+            seen = seen.with(index) { $0.directory = .unreachable(absence) }
+        }
+        return seen
+    }
+
+    @Test func `a restore removes a member whose node is away, but only once its seed is built`()
+        throws
+    {
+        var seen = away([2], for: 60)
+        let caveat = report(seen).plan?.restoreCaveat
+        #expect(caveat == "it would first remove orders-2, whose node is away")
+        guard case .markForRemoval("orders-2", let departure)? = plan(seen).steps.first else {
+            Issue.record("\(plan(seen))")
+            return
+        }
+        #expect(departure.isForRestore == true)
+        let marked = seen.with { $0.members[2].departure = departure }
+        #expect(plan(marked).steps.map(\.kind) == ["RemoveMember"])
+        seen.seedBuild = nil
+        #expect(plan(seen).steps == [build])
+        seen.prepared = nil
+        #expect(plan(seen).steps.isEmpty)
+    }
+
+    @Test func `a restore gives up no follower besides a member whose node is away`() {
+        var seen = away([2], for: 60)
+        (seen.seedBuild, seen.seedAbsence) = (nil, noRoom)
+        #expect(plan(later(20, seen)).steps.isEmpty)
+    }
+
+    @Test func `a restore that waits for members says so, and how to cancel it`() throws {
+        var restarting = away([2], for: 60).unreachable(2, for: .seconds(60))
+        restarting.seedBuild = away([]).seedBuild
+        for seen in [away([2], for: 1), restarting, away([1, 2])] {
+            #expect(plan(seen).steps.isEmpty)
+            let note = try #require(plan(seen).notes.first { $0.reason == .restoreWaiting })
+            #expect(note.message.hasPrefix("restore back is waiting for orders-"))
+            #expect(note.message.hasSuffix("roll the data back, unless you remove spec.restore"))
+            #expect(report(seen).restore?.message == note.message)
+            #expect(report(seen).plan?.restoreCaveat?.hasPrefix("it would wait for") == true)
+        }
+        #expect(report(fetched()).plan?.restoreCaveat == nil)
+    }
+
     @Test func `a restore stops no member while an autoscaler may add a node for the new Pod`() {
         var seen = reserved()
         seen.seedAbsence = noRoom

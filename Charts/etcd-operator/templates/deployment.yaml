@@ -29,6 +29,9 @@ spec:
             - controller
             - --member-image=$(MEMBER_IMAGE)
             - --member-image-pull-policy={{ .Values.image.pullPolicy }}
+            {{- range .Values.memberImagePullSecrets }}
+            - --member-image-pull-secret={{ .name }}
+            {{- end }}
             - --lease-name={{ include "etcd-operator.name" . }}
             {{- with (.Values.leaderElection).leaseDuration }}
             - --lease-duration={{ . }}

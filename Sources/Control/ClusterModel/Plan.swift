@@ -10,6 +10,8 @@ package struct Plan: Hashable, Sendable {
     package var jobs: [BackgroundJob] = []
     /// No restore needs the fetched snapshot any more.
     package var dropsFetchedSnapshot = false
+    /// See `PlanStatus.restoreCaveat`.
+    package var restoreCaveat: String?
     /// The observed request, with the reason if it is refused.
     package var replacement: ReplacementStatus?
     /// Members that no wait may advise to replace, because that would be refused now.

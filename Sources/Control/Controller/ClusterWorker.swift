@@ -217,6 +217,8 @@ package actor ClusterWorker {
             .map(\.metadata.name)
         seen.users = spec.users
         seen.users.claimed = userState?.claimed ?? []
+        seen.users.consentedCopies = userState?.copies.consented ?? []
+        seen.users.emptiedCopies = userState?.copies.emptied ?? []
         seen.serviceAbsence = executor.storage.serviceAbsence
         seen.upkeepNotes = executor.storage.upkeepNotes
         seen.successorRefusal = executor.storage.successorRefusal

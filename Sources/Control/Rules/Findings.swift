@@ -32,6 +32,13 @@ package struct Findings {
         add(Note(weight, reason, message, member: member))
     }
 
+    /// Appends a clause to the notes with these reasons, except the first `count` notes.
+    mutating func amend(after count: Int, _ reasons: [Reason], with clause: String) {
+        for index in notes.indices.dropFirst(count) where reasons.contains(notes[index].reason) {
+            notes[index].message += "; \(clause)"
+        }
+    }
+
     mutating func noteUnappliedSpec(_ seen: Observation) {
         for note in seen.upkeepNotes { add(note) }
         guard let rejected = seen.rejected else { return }

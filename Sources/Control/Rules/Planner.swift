@@ -114,6 +114,7 @@ package struct Planner {
         if let order = cluster.dueStandbyFetch(beside: plan.steps), seen.backupsAbsence == nil {
             plan.jobs.append(.follow(order))
         }
+        plan.restoreCaveat = cluster.restoreCaveat
         plan.dropsFetchedSnapshot = cluster.hasUnusedSnapshot
         return plan
     }

@@ -33,6 +33,8 @@ package struct ClusterContext: Sendable {
     let claimViews = ViewCache { ClaimView($0) }
     let volumeAffinities = VolumeAffinities()
     package var nodes: @Sendable () -> [Object] = { [] }
+    /// Secrets in the cluster's namespace with which every Pod may pull its images.
+    package var pullSecrets: [String] = []
     /// Where the operator's own Pods run.
     var operatorNamespace = ""
     var zones: @Sendable (ClusterSpec.Pod) -> Zones = { _ in Zones() }
@@ -92,7 +94,12 @@ package struct ClusterContext: Sendable {
     }
 
     var podDefaults: PodDefaults {
-        PodDefaults(owner: owner, memberImage: memberImage, pullPolicy: pullPolicy)
+        PodDefaults(
+            owner: owner,
+            memberImage: memberImage,
+            pullPolicy: pullPolicy,
+            pullSecrets: pullSecrets
+        )
     }
 
     func warn(_ message: String, _ error: OperatorError) {

@@ -12,6 +12,8 @@ package struct KubernetesOperator: Sendable {
         package var memberImage: String
         /// Nil for Kubernetes' default.
         package var pullPolicy: String?
+        /// See `ClusterContext.pullSecrets`.
+        package var pullSecrets: [String] = []
         /// Empty for all namespaces.
         package var namespaces: [String] = []
         /// Where the operator's own Pods run.

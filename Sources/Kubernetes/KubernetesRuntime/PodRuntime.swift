@@ -106,6 +106,7 @@ package final class PodRuntime: Runtime {
         let warnings = [
             placement.warning, routes.warning, work.state.identityWarning(of: record),
             work.state.deletedStoreWarning(of: record),
+            record.warning(ofImagesOtherThan: context.memberImage),
         ]
         records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
         // An agent that was unreachable may have missed changes to the record.
@@ -223,6 +224,7 @@ package final class PodRuntime: Runtime {
         if evidence.pod?.uid == found.pod?.uid {
             found.isIdle = evidence.isIdle
             found.isUnusable = evidence.isAgentUnusable
+            found.isNodeAway = evidence.obstacle?.isNodeAway == true
             let volume = evidence.report?.volume
             found.isBlankNFS = volume?.isOnNFS == true && volume?.state.isBlank == true
         }

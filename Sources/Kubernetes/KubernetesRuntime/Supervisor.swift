@@ -308,6 +308,7 @@ final class Supervisor: Sendable {
             clocks: .machine,
             logger: logger
         )
+        context.pullSecrets = configuration.pullSecrets
         context.operatorNamespace = configuration.operatorNamespace
         context.nodes = { [nodes] in nodes.objects }
         context.zones = { [nodes, zones] pod in zones.zones(of: nodes.objects, for: pod) }
@@ -361,7 +362,11 @@ final class Supervisor: Sendable {
             executor: executor,
             backups: WorkPodBackups(runtime),
             backupWork: WorkPodBackups(runtime),
-            users: UserPorts(requests: EtcdAuth(members), store: UserSecrets(runtime)),
+            users: UserPorts(
+                requests: EtcdAuth(members),
+                store: UserSecrets(runtime),
+                copies: CopiedSecrets(runtime)
+            ),
             fleet: fleet,
             planner: Rules.plan,
             progress: progress,

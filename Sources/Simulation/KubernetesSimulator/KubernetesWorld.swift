@@ -25,6 +25,8 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     let store = ObjectStore()
     lazy var checker = KubernetesChecker(self)
     lazy var tenants = SimulatedTenants(self)
+    lazy var teams = SimulatedTeams(self, seed.generator(for: 59))
+    private let seed: Seed
     private let passwords = PasswordAliases()
 
     /// The StatefulSet to adopt; nil if the cluster starts empty.
@@ -72,6 +74,7 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
 
     init(_ seed: Seed, _ options: KubernetesOptions, trace: Trace) {
         self.options = options
+        self.seed = seed
         stage = SimulationScheduler(seed, Network.Options(), trace)
         store.now = { [unowned self] in wallNow }
         store.onChange = { [unowned self] resource, name, object in

@@ -35,6 +35,8 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     package var usesDefaultTLS = false
     /// Whether the user raises `spec.storage.size` instead of naming a working new class.
     package var raisesSize = false
+    /// Whether EtcdUsers ask for copies of their Secrets in teams' namespaces.
+    package var hasTeams = false
     package var bug: KubernetesBug?
 
     package var description: String {
@@ -58,6 +60,7 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
         if pinsFirstImage { parts.append("spec.image pins that release") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if raisesSize { parts.append("the user raises the volumes' size") }
+        if hasTeams { parts.append("teams have namespaces") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -158,6 +161,10 @@ extension Options {
             drawSecondDay(seed, &requests)
             var sizes = seed.generator(for: 57)
             kubernetes.raisesSize = faults[.storageClass] > 0 && sizes.chance(0.5)
+            // A rolled-back record forgets the copies that it has to empty.
+            var teams = seed.generator(for: 58)
+            kubernetes.hasTeams =
+                kubernetes.hasUsers && faults[.recordRollback] == 0 && teams.chance(0.7)
             return drawAbsence(seed)
         }
         kubernetes.originals = generator.pick([1, 3])
@@ -199,7 +206,7 @@ extension Options {
     /// Replaces the seed's faults with those that expose the bug, so that it is found quickly.
     mutating func inject(_ bug: KubernetesBug) {
         kubernetes.bug = bug
-        kubernetes.hasUsers = bug == .keepsOldUsers
+        (kubernetes.hasUsers, kubernetes.hasTeams) = (bug == .keepsOldUsers, false)
         (kubernetes.startsBelowFloor, kubernetes.pinsFirstImage) = (bug == .ignoresFloor, false)
         kubernetes.originals = 0
         kubernetes.removesMemberOnStop = false

@@ -112,6 +112,7 @@ extension Options {
             Field("removesMemberOnStop", \.kubernetes.removesMemberOnStop),
             Field("hasUsers", \.kubernetes.hasUsers),
             Field("usesDefaultTLS", \.kubernetes.usesDefaultTLS),
+            Field("hasTeams", \.kubernetes.hasTeams),
             Field("raisesSize", \.kubernetes.raisesSize),
         ]
     }

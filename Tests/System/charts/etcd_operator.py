@@ -130,6 +130,12 @@ class OperatorChart(unittest.TestCase):
         self.assertEqual((found["env"], found["envFrom"]), (plain["env"] + env, sources))
         self.assertNotIn("envFrom", plain)
 
+    def test_pull_secrets_for_members_are_passed_to_the_operator(self) -> None:
+        plain = container(install())
+        found = container(install(memberImagePullSecrets=[{"name": "a"}, {"name": "b"}]))
+        flags = ["--member-image-pull-secret=a", "--member-image-pull-secret=b"]
+        self.assertCountEqual(found["args"], plain["args"] + flags)
+
     def test_view_reads_and_edit_writes_all_but_the_status(self) -> None:
         objects = install()
         view, edit = aggregated(objects, "view"), aggregated(objects, "edit")

@@ -241,6 +241,12 @@ PARTS = (
         lab=True,
     ),
     Part(
+        "teams", ".ci/kubernetes teams", 90,
+        f"{LAB} Tests/System/test-teams Tests/System/runbooks/shell.py "
+        f"Tests/System/previous-release {MANUAL}/Sharing.md",
+        lab=True,
+    ),
+    Part(
         "image",
         ".ci/packaging/build-image --local-base etcd-operator:e2e .build/image.tar\n"
         "IMAGE_ARCHIVE=.build/image.tar .ci/kubernetes core",

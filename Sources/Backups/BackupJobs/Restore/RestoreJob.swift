@@ -87,6 +87,10 @@ package struct RestoreJob: Sendable {
         } catch {
             drop(prepared)
             prepared.problem = error.problem
+            if wanted.origin == .earlierCluster, error.code == .store {
+                let what = "\(error.problem); \(RestoreOrigin.waiver)"
+                prepared.problem = Problem(error.problem.kind, what)
+            }
             prepared.lacksSpace = error.lacksSpace
             // A spec edit restarts the backoff.
             if last?.generation != prepared.generation { prepared.failures = 0 }

@@ -69,6 +69,10 @@ private struct RestoreRun {
         if served.object["spec", "replicas"].intValue == 0 {
             Terminal.standardError.write("note: \(ClusterRecord.stoppedRestoreAdvice)\n")
         }
+        // An unreadable status must not prevent a restore.
+        if let caveat = (try? served.status())?.plan?.restoreCaveat {
+            Terminal.standardError.write("warning: as the cluster is now, \(caveat)\n")
+        }
         // For a plan, the work Pod warns.
         if !options.plan, served.mayHaveContinuousBackup {
             try options.confirmUnlessPointIsNamed(isPreview: dryRun)

@@ -33,6 +33,7 @@ extension FieldType {
         case .paths(let count): FieldType.set(of: .path, atMost: count)
         case .hosts(let count): FieldType.set(of: .address, atMost: count)
         case .endpoints(let count): FieldType.set(of: .endpoint, atMost: count)
+        case .namespaces(let count): FieldType.set(of: .label(maxLength: 63), atMost: count)
         case .networks(let count), .prefixes(let count): FieldType.set(of: .any, atMost: count)
         case .texts(_, let values):
             .map([
@@ -53,7 +54,7 @@ extension FieldType {
     func celRules(at place: FieldPath) -> [CELRule] {
         switch self {
         case .boolean, .integer, .number, .text, .choice, .schedule, .paths, .hosts, .networks,
-            .endpoints, .prefixes, .object, .objects, .permissions:
+            .endpoints, .namespaces, .prefixes, .object, .objects, .permissions:
             return []
         case .quantity(let range):
             // The OpenAPI schema already bounds plain integers.

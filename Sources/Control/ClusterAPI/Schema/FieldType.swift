@@ -17,6 +17,8 @@ package enum FieldType: Hashable, Sendable {
     case endpoints(atMost: Int)
     /// Address ranges in CIDR notation.
     case networks(atMost: Int)
+    /// Unique names of namespaces.
+    case namespaces(atMost: Int)
     /// Prefixes of etcd keys.
     case prefixes(atMost: Int)
     /// A map of strings to strings.
@@ -54,6 +56,7 @@ package enum FieldType: Hashable, Sendable {
         case .hosts(let count): "a list of at most \(count) unique host names and IP addresses"
         case .endpoints(let count): "a list of at most \(count) unique client URLs"
         case .networks(let count): "a list of at most \(count) unique ranges, such as 10.0.0.0/8"
+        case .namespaces(let count): "a list of at most \(count) unique names of namespaces"
         case .prefixes(let count): "a list of at most \(count) unique key prefixes"
         case .texts: "a map of strings to strings"
         case .object: "a map, as in a Kubernetes Pod"
@@ -89,7 +92,7 @@ package enum FieldType: Hashable, Sendable {
         case .quantity: "quantity"
         case .duration: "duration"
         case .schedule: "schedule"
-        case .paths, .hosts, .endpoints, .networks, .prefixes: "[]string"
+        case .paths, .hosts, .endpoints, .networks, .namespaces, .prefixes: "[]string"
         case .texts: "map[string]string"
         case .object: "object"
         case .objects, .permissions: "[]object"

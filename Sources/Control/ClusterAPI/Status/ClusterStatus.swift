@@ -270,6 +270,8 @@ package struct PlanStatus: Hashable, Sendable, Codable {
     package var reason: String
     package var waitingFor: String?
     package var blockedBy: String?
+    /// What a restore would wait for, or give up, if one were requested now.
+    package var restoreCaveat: String?
     /// Backup jobs that are due; nil if none is.
     package var jobs: [String]?
     /// Changes to Pods and PVCs that are planned and not complete; nil if there are none.

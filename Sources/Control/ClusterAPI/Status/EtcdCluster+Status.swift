@@ -151,6 +151,7 @@ extension EtcdCluster {
             "blockedBy",
             "One-word reason why the operator is blocked. See the conditions for details."
         ),
+        .text("restoreCaveat", "What a restore would wait for, or give up, if requested now."),
         .texts("jobs", "Backup jobs that are due, if any."),
         .texts("objects", "Pending changes to Pods and PVCs, if any."),
     ]

@@ -16,6 +16,8 @@ package struct UserResource: Resource {
         /// A new value replaces a generated password.
         package var rotatePassword: String?
         package var secretName: String?
+        /// The other namespaces that get a copy of the Secret, if they consent.
+        package var secretNamespaces: [String] = []
         package var secretLabels: [String: String] = [:]
         package var secretAnnotations: [String: String] = [:]
         /// Additional keys for the Secret, mapped to the keys that they copy.
@@ -58,6 +60,7 @@ package struct UserResource: Resource {
             ? [
                 ("spec.password.secretKeyRef", spec.password.secretKeyRef != nil, "use file"),
                 ("spec.secretName", spec.secretName != nil, "remove it"),
+                ("spec.secretNamespaces", !spec.secretNamespaces.isEmpty, "remove it"),
                 ("spec.secretLabels", !spec.secretLabels.isEmpty, "remove it"),
                 ("spec.secretAnnotations", !spec.secretAnnotations.isEmpty, "remove it"),
                 ("spec.secretKeyAliases", spec.secretKeyAliases != nil, "remove it"),
@@ -175,6 +178,15 @@ extension UserResource {
             optional: \.spec.secretName,
             .objectName,
             "Secret to write the credentials to. Defaults to <metadata.name>-etcd. Kubernetes only."
+        ),
+        .list(
+            "spec.secretNamespaces",
+            \.spec.secretNamespaces,
+            of: FieldType.namespaces,
+            atMost: 32,
+            .label(maxLength: 63),
+            "Other namespaces that get a copy of the Secret. Each must consent by creating an "
+                + "empty Secret of that name, as status.copies says. Kubernetes only."
         ),
         .dictionary(
             "spec.secretLabels",

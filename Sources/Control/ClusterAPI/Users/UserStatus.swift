@@ -22,10 +22,26 @@ package struct UserStatus: Hashable, Sendable, Codable {
         }
     }
 
+    /// The copy of the Secret in one of `spec.secretNamespaces`.
+    package struct Copy: Hashable, Sendable, Codable {
+        package let namespace: String
+        package let upToDate: Bool
+        /// Nil if it is up to date.
+        package let message: String?
+
+        package init(in namespace: String, waitingFor message: String?) {
+            self.namespace = namespace
+            upToDate = message == nil
+            self.message = message
+        }
+    }
+
     package var observedGeneration: Int64 = 0
     package var conditions: [Condition] = []
     /// Nil outside Kubernetes, and until the Secret is written.
     package var secretName: String?
+    /// Nil if the Secret has no copies.
+    package var copies: [Copy]?
     package var usage: Usage?
     package var restore: RewindStatus?
 
@@ -67,8 +83,15 @@ package struct UserStatus: Hashable, Sendable, Codable {
             "Ready, and Stalled while only a person can help."
         ),
         .text("secretName", "Secret that holds the credentials."),
+        .list("copies", key: "namespace", copyFields, "Its copies in spec.secretNamespaces."),
         .object("usage", usageFields, "Current keys that the user may write."),
         .object("restore", rewindFields, "The latest rewind."),
+    ]
+
+    private static let copyFields: [StatusField] = [
+        .text("namespace", isRequired: true, "Namespace of the copy."),
+        .boolean("upToDate", "Whether it had the Secret's data when it was last checked."),
+        .text("message", "What it is waiting for."),
     ]
 
     private static let usageFields: [StatusField] = [

@@ -192,6 +192,8 @@ package struct UnavailableReason: Hashable, Sendable, Codable {
     package var isTiedToVolume: Bool?
     /// True if its Pod fits a node that is only cordoned.
     package var awaitsUncordon: Bool?
+    /// True if its node is down, gone or cordoned, so that its Pod is not merely restarting.
+    package var isNodeAway: Bool?
     /// For `noRoom`: the members whose Pod takes room that it could use; nil if all do.
     package var freedBy: Set<String>?
     /// Nil if the runtime knows of none.

@@ -43,6 +43,8 @@ package struct ClusterRecord: Hashable, Sendable {
     package var unmanagedVoters: [UnmanagedVoter]?
     /// The declared users, by name; nil if there are none.
     package var users: [String: UserRecord]?
+    /// The Secrets in other namespaces that may hold users' credentials; nil if there are none.
+    package var credentialCopies: [CredentialCopy]?
     /// Nil unless the etcd is external, and has responded.
     package internal(set) var raftPosition: RaftPosition?
     /// Nil unless the cluster came from a StatefulSet.
@@ -339,7 +341,7 @@ extension ClusterRecord: Codable {
         case skippedIncarnations, spentRestore, restoreBeforeStart
         case formerRestarts, unusedSeeds, vacatedPorts, refusedRestores, plannedStop
         case rollout, scheduleOffset, accepted, applied, retiringTLS, raftPosition
-        case source, sourceFolder, origins, inheritance, ledger, ledgerVersion
+        case source, sourceFolder, origins, inheritance, ledger, ledgerVersion, credentialCopies
         case unmanagedVoters = "strangers"
     }
 
@@ -359,6 +361,7 @@ extension ClusterRecord: Codable {
         vacatedPorts = try fields.optional(.vacatedPorts)
         unmanagedVoters = try fields.optional(.unmanagedVoters)
         users = try fields.optional(.users)
+        credentialCopies = try fields.optional(.credentialCopies)
         replaced = try fields.optional(.replaced)
         unusedSeeds = try fields.optional(.unusedSeeds)
         restores = try fields.optional(.restores)
@@ -440,6 +443,7 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(vacatedPorts, forKey: .vacatedPorts)
         try fields.encodeIfPresent(unmanagedVoters, forKey: .unmanagedVoters)
         try fields.encodeIfPresent(users, forKey: .users)
+        try fields.encodeIfPresent(credentialCopies, forKey: .credentialCopies)
         try fields.encodeIfPresent(adoption, forKey: .adoption)
         try fields.encodeIfPresent(replaced, forKey: .replaced)
         try fields.encodeIfPresent(unusedSeeds, forKey: .unusedSeeds)

@@ -27,7 +27,7 @@ package struct MemberRemoval: Hashable, Sendable, Codable {
     /// True if a user asked for the replacement, and otherwise nil. It is not a cause, because
     /// agents of earlier releases could not decode a new one.
     package var isRequested: Bool?
-    /// True if it is scaled down because a restore needs the room of its Pod, and otherwise nil.
+    /// True if it is scaled down for a restore, which needs its room or cannot stop it; else nil.
     package var isForRestore: Bool?
 
     package init(_ cause: Cause, _ why: String, at: Timestamp, unlistedAt: Timestamp? = nil) {

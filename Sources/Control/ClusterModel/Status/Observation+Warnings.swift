@@ -6,7 +6,8 @@ extension Observation {
         var warnings = specWarnings
         if auth?.isEnabled == true, spec.auth.enabled == nil {
             warnings.removeAll { $0.contains(EtcdCluster.openAccessWarning) }
-            if !spec.auth.hasCredentials {
+            // Without root's password, neither edit could take effect.
+            if !spec.auth.hasCredentials, lockout == nil {
                 warnings.append(
                     "authentication is on, although the spec does not ask for it; set "
                         + "spec.auth.enabled to true to keep it, or to false to turn it off"

@@ -22,6 +22,7 @@ package func status(
         waitingFor: plan.waitingFor,
         blockedBy: plan.blockedBy?.rawValue
     )
+    status.plan?.restoreCaveat = plan.restoreCaveat
     status.plan?.jobs = plan.jobs.isEmpty ? nil : plan.jobs.map(\.description)
     if case .read(let record) = seen.record {
         describe(record, seen, previous, &status)
@@ -34,6 +35,11 @@ package func status(
     status.replacement = plan.replacement
     status.backup = seen.backupStatus
     status.restore = seen.restoreStatus
+    if let wait = plan.notes.first(where: { $0.reason == .restoreWaiting }),
+        status.restore?.phase == .preparing
+    {
+        status.restore?.message = wait.message
+    }
     status.restores = seen.restoreHistory
     let compaction = plan.notes.filter { $0.reason == .compactionDisabled }
     let warnings = seen.warnings + compaction.map(\.message)

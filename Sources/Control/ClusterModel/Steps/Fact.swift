@@ -15,6 +15,8 @@ package enum Fact: Hashable, Sendable {
     indirect case rejoined(ClusterRecord.Member)
     /// A user was declared, or its rewind has ended; nil if it is no longer declared.
     case user(name: String, UserRecord?)
+    /// A namespace has consented to a copy of a user's credentials, or a copy was emptied.
+    case credentialCopies([CredentialCopy])
     /// A managed user has other permissions, or was added or deleted.
     indirect case ledger(UserLedger)
     /// The cluster serves for the first time since its last restore.
@@ -37,6 +39,7 @@ package enum Fact: Hashable, Sendable {
     package var changesMembership: Bool {
         switch self {
         case .unlisted, .unmanagedVoters, .rejoined: true
+        case .credentialCopies: false
         case .forgottenIncarnations, .ledger, .raftPosition, .unusablePod, .seenDeleted: false
         case .hasLog, .restoreServed, .restoreRefused, .damaged, .user, .inheritance: false
         }
@@ -58,6 +61,8 @@ package enum Fact: Hashable, Sendable {
         {
             facts.append(.restoreRefused(refused))
         }
+        let copies = seen.users.copies(remembering: record.credentialCopies ?? [])
+        if copies != record.credentialCopies ?? [] { facts.append(.credentialCopies(copies)) }
         guard record.activity.hasStarted else { return facts }
         let forgotten = record.forgottenIncarnations(seen)
         if !forgotten.isEmpty { facts.append(.forgottenIncarnations(forgotten)) }
@@ -113,6 +118,7 @@ extension ClusterRecord {
                 known[name] = entry
                 users = known.isEmpty ? nil : known
                 if entry != nil, !owns(user: name) { ownUsers.append(name) }
+            case .credentialCopies(let found): credentialCopies = found.isEmpty ? nil : found
             case .ledger(let found): setLedger(found)
             case .forgottenIncarnations(let found):
                 skippedIncarnations = Set((skippedIncarnations ?? []) + found).sorted()

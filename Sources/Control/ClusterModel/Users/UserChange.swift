@@ -16,6 +16,10 @@ package struct DeclaredUsers: Hashable, Sendable {
     package var invalidEdits: [String: String] = [:]
     /// The usernames that the operator has found free, or taken over, since it started.
     package var claimed: Set<String> = []
+    /// The copies whose namespace consented in the last pass.
+    package var consentedCopies: Set<CredentialCopy> = []
+    /// The copies that the last pass has emptied, or may no longer write.
+    package var emptiedCopies: Set<CredentialCopy> = []
 
     package init() {}
 

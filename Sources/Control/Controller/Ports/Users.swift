@@ -66,11 +66,28 @@ extension UserStore {
     package func lastCredentials(of user: UserResource) -> UserCredentials? { nil }
 }
 
+/// The Secrets in other namespaces that hold copies of users' credentials.
+package protocol CopyStore: Sendable {
+    func hasConsent(_ copy: CredentialCopy) async throws(OperatorError) -> Bool
+
+    /// Replaces the Secret's data, and changes nothing else. Returns false, and writes nothing, if
+    /// the Secret does not consent.
+    func write(_ files: [String: String], to copy: CredentialCopy) async throws(OperatorError)
+        -> Bool
+}
+
 package struct UserPorts: Sendable {
     let requests: any UserRequests
     let store: any UserStore
+    /// Nil outside Kubernetes.
+    let copies: (any CopyStore)?
 
-    package init(requests: any UserRequests, store: any UserStore) {
+    package init(
+        requests: any UserRequests,
+        store: any UserStore,
+        copies: (any CopyStore)? = nil
+    ) {
+        self.copies = copies
         self.requests = requests
         self.store = store
     }

@@ -15,6 +15,7 @@ struct UserState {
         let isWanted: Bool?
         let certificates: CertificateObservation?
         let endpoints: [String]
+        let copies: [CredentialCopy]?
         /// The declared users that a standby's source manages; nil unless the cluster is a standby.
         let sourceUsers: [String]?
     }
@@ -31,6 +32,7 @@ struct UserState {
     var inherited: [String] = []
     /// `UserReconciler.claimed` after that pass.
     var claimed: Set<String> = []
+    var copies = CopyPass()
     var isMeasuring = false
     /// What each user's last measurement covered, and when the next is due.
     var measured: [String: (permissions: [Permission], nextAt: Duration)] = [:]
@@ -43,6 +45,7 @@ struct UserState {
 extension ClusterWorker {
     /// Bounds how long drift lasts, and how soon a changed password source is noticed.
     private static let passInterval = Duration.seconds(30)
+    private static let copyInterval = Duration.seconds(5)
     private static let usageInterval = Duration.seconds(300)
     /// More users than this share journal lines, so that they do not displace the history.
     private static let maxUserLines = 10
@@ -82,22 +85,29 @@ extension ClusterWorker {
             isWanted: seen.spec.auth.enabled,
             certificates: certificates,
             endpoints: state.ports.store.endpoints(of: record),
+            copies: record.credentialCopies,
             sourceUsers: sourceUsers
         )
         if let last = state.last, last.inputs == inputs, seen.now.monotonic < last.nextAt { return }
         userState?.reconciler = nil
-        background {
+        userState?.copies.expire()
+        background { [ports = state.ports] in
             var reconciler = idle
             if let url {
                 await reconciler.reconcile(seen, record, at: url)
             } else {
                 await reconciler.prepare(seen, record)
             }
-            await self.userPassEnded(reconciler, inputs)
+            let copies = await CopyPass(seen.users, record, ports)
+            await self.userPassEnded(reconciler, copies, inputs)
         }
     }
 
-    private func userPassEnded(_ finished: UserReconciler, _ inputs: UserState.Inputs) async {
+    private func userPassEnded(
+        _ finished: UserReconciler,
+        _ copies: CopyPass,
+        _ inputs: UserState.Inputs
+    ) async {
         var reconciler = finished
         reconciler.messages = []
         reconciler.entries = []
@@ -107,7 +117,9 @@ extension ClusterWorker {
         userState?.claimed = finished.claimed
         let isIdle = inputs.users.isEmpty && finished.inherited.isEmpty
         let idle: Duration = isIdle ? .seconds(86_400) : Self.passInterval
-        let delay: Duration = reconciler.isUnfinished ? .seconds(3) : idle
+        let usual: Duration = copies.isWaiting ? Self.copyInterval : idle
+        let delay: Duration = reconciler.isUnfinished ? .seconds(3) : usual
+        userState?.copies = copies
         userState?.last = (inputs, clocks.monotonicNow() + delay)
         userState?.results = [:]
         for user in inputs.users {
@@ -118,7 +130,8 @@ extension ClusterWorker {
         for message in finished.messages {
             await reporter.emitOrLog(.normal, .userChanged, message)
         }
-        if !inputs.users.isEmpty || !finished.entries.isEmpty || hasNewWarning { trigger() }
+        let hasNews = !finished.entries.isEmpty || hasNewWarning || !copies.emptied.isEmpty
+        if !inputs.users.isEmpty || hasNews { trigger() }
     }
 
     /// Runs in a reconcile: on Kubernetes, one of two concurrent appends would be lost.
@@ -181,7 +194,9 @@ extension ClusterWorker {
     // MARK: - Status
 
     /// For the cluster's `status.warnings`.
-    var userWarnings: [String] {
+    var userWarnings: [String] { inheritedWarnings + (userState?.copies.failures ?? []) }
+
+    private var inheritedWarnings: [String] {
         guard let names = userState?.inherited, !names.isEmpty else { return [] }
         var list = names.prefix(Self.maxNamesInWarning).joined(separator: ", ")
         let more = names.count - Self.maxNamesInWarning
@@ -208,6 +223,7 @@ extension ClusterWorker {
             let result = state.results[name].flatMap {
                 $0.spec == user.spec && !isRebuilt ? $0 : nil
             }
+            if user.copies.isEmpty || result != nil { status.copies = state.copies.statuses[name] }
             // A standby's result reports the state of the credentials.
             let blocker: UserReconciler.Problem? = isStandby && result != nil ? nil : obstacle
             let edit = seen.users.invalidEdits[name].map { error -> UserReconciler.Problem in
@@ -306,7 +322,10 @@ extension UserStatus {
             if restore.phase == .pending { problem = (.rewinding, message) }
             if restore.phase == .failed { problem = (.rewindFailed, message) }
         }
-        let (reason, message) = problem ?? (.asSpecified, "")
+        // The team that must consent may deploy later, so a waiting copy fails no deployment.
+        let waiting = copies?.compactMap(\.message).first
+        let ready: UserReconciler.Problem = waiting.map { (.copyWaiting, $0) } ?? (.asSpecified, "")
+        let (reason, message) = problem ?? ready
         let isStalled = [.specRejected, .userConflict, .rewindFailed].contains(reason)
         // Deployment tools wait for `Ready`, and a standby's user has nothing else to wait for.
         let isReady = problem == nil || reason == .standby

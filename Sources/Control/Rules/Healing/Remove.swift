@@ -59,8 +59,9 @@ extension ClusterView {
         _ findings: Findings
     ) -> String? {
         if departure.isForRestore == true {
-            if wantedRestore == nil || seen.seedAbsence == nil {
-                return "no restore needs its room"
+            let isAway = members.contains { $0.id == id && $0.absence?.isNodeAway == true }
+            if wantedRestore == nil || seen.seedAbsence == nil && !isAway {
+                return "no restore needs it gone"
             }
         } else if staying.count < spec.replicas, record.adoption?.isActive != true {
             return "spec.replicas is now \(spec.replicas)"

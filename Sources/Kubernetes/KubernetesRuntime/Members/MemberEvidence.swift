@@ -219,6 +219,7 @@ package struct MemberEvidence: Sendable {
             absence.awaits = .node
             if obstacle?.isTiedToVolume == true { absence.isTiedToVolume = true }
             if obstacle?.awaitsUncordon == true { absence.awaitsUncordon = true }
+            if obstacle?.isNodeAway == true { absence.isNodeAway = true }
             absence.remedy = (obstacle?.hasLostNode == true ? lossRemedy : nil) ?? obstacle?.remedy
             // Once the cluster has started, the operator replaces such a member itself.
             if isUnused, absence.isTiedToVolume == true, let claim {
@@ -310,7 +311,9 @@ package struct MemberEvidence: Sendable {
 
     private var nodeAbsence: UnavailableReason? {
         guard let node, !node.isReady else { return nil }
-        return possiblyLost("its node \(node.name) is not ready")
+        var absence = possiblyLost("its node \(node.name) is not ready")
+        absence.isNodeAway = true
+        return absence
     }
 
     private func possiblyLost(_ cause: String) -> UnavailableReason {

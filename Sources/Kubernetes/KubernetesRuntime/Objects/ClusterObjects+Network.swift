@@ -88,6 +88,13 @@ extension ClusterObjects {
             ["from": [controller], "ports": ports([2379, 2380, Int(AgentClient.port)])],
             ["from": .list(clients), "ports": ports(clientPorts)],
         ]
+        let consenting = Set((record.credentialCopies ?? []).map(\.namespace)).sorted()
+        if consenting.isEmpty { return policy }
+        let teams: [Object] = consenting.map { name in
+            ["namespaceSelector": ["matchLabels": ["kubernetes.io/metadata.name": .string(name)]]]
+        }
+        let rule: Object = ["from": .list(teams), "ports": ports([2379])]
+        policy["spec", "ingress"] = .list(policy["spec", "ingress"].items + [rule])
         return policy
     }
 

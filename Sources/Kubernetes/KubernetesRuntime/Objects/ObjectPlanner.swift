@@ -94,7 +94,9 @@ extension ObjectState {
     private func rival(of seed: String) -> String? {
         let first = record.activity.isStandby ? record.members.first?.name : record.seedNames.first
         if record.activity.recovery?.phase != .building,
-            let old = record.members.first(where: { $0.id != nil && awaitsRoom($0) })
+            let old = record.members.first(where: {
+                $0.id != nil && awaitsRoom($0) && !isLeftBehind($0)
+            })
         {
             // The planner releases the other seeds. Their PVCs can be deleted only while they have
             // a Pod.
@@ -105,6 +107,12 @@ extension ObjectState {
         guard let first, seed != first else { return nil }
         if let found = members[first], found.pod?.nodeName == nil { return first }
         return work?.pod.flatMap { $0.nodeName == nil ? $0.name : nil }
+    }
+
+    /// A restore removes this member once its first seed is built.
+    private func isLeftBehind(_ member: ClusterRecord.Member) -> Bool {
+        members[member.name]?.isNodeAway == true && record.activity.recovery == nil
+            && !record.activity.isStandby && !quorumAwaitsRoom
     }
 
     /// A joining member's Pod may have taken a voter's node, and cannot join without that voter.
@@ -326,7 +334,8 @@ extension ObjectState {
             isPlaced: claim?.isUnbound == false && claim?.isEphemeral == false,
             hasBarredZone: hasBarredZone
         )
-        return ObjectAction(.createPod(pod), for: name, because: reason)
+        let complete = defaults.addingPullSecrets(to: pod)
+        return ObjectAction(.createPod(complete), for: name, because: reason)
     }
 
     private func isOutdated(

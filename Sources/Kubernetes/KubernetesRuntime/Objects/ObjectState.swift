@@ -8,6 +8,17 @@ package struct PodDefaults: Sendable {
     var owner = Object.null
     var memberImage = ""
     var pullPolicy: String?
+    var pullSecrets: [String] = []
+
+    /// They are no part of `PodTemplate`, so a change of them recreates no Pod.
+    func addingPullSecrets(to pod: Object) -> Object {
+        let own = pod["spec", "imagePullSecrets"].items
+        let named: [Object] = pullSecrets.map { ["name": .string($0)] }
+        let missing = named.filter { !own.contains($0) }
+        var result = pod
+        if !missing.isEmpty { result["spec", "imagePullSecrets"] = .list(own + missing) }
+        return result
+    }
 }
 
 /// The input for planning a cluster's Pods and PVCs.
@@ -20,6 +31,8 @@ package struct ObjectState: Sendable {
         package var isIdle = false
         /// The container runs, but the agent does not respond or cannot read the volume.
         package var isUnusable = false
+        /// Its Pod waits for a node that is cordoned or lost, and not for room.
+        package var isNodeAway = false
         /// The agent reports that the volume is on NFS, and has no data.
         package var isBlankNFS = false
 

@@ -9,7 +9,7 @@ struct WorkObjects: Sendable {
     private let record: ClusterRecord
     private let objects: ClusterObjects
     private let template: PodTemplate
-    private let pullPolicy: String?
+    private let defaults: PodDefaults
     let mounts: WorkMounts
     private let storeClaims: [WorkMounts.Claim]
 
@@ -26,7 +26,7 @@ struct WorkObjects: Sendable {
     ) {
         self.record = record
         objects = ClusterObjects(record, owner: defaults.owner)
-        pullPolicy = defaults.pullPolicy
+        self.defaults = defaults
         mounts = WorkMounts(record.accepted.spec)
         storeClaims = mounts.claims.filter { !$0.isOptional || !missingClaims.contains($0.name) }
         // No rollout applies: the Pod has the operator's image.
@@ -142,7 +142,8 @@ struct WorkObjects: Sendable {
     /// The work Pod: a member's Pod without the member labels and the rules that keep members
     /// apart.
     func pod(on claim: ClaimView) -> Object {
-        var pod = objects.pod(of: name, template: template, pullPolicy: pullPolicy)
+        var pod = objects.pod(of: name, template: template, pullPolicy: defaults.pullPolicy)
+        pod = defaults.addingPullSecrets(to: pod)
         for key in [MetadataKey.member, MetadataKey.incarnation, MetadataKey.voter] {
             pod["metadata", "labels", key] = .null
         }

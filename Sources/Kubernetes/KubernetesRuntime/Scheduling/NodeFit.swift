@@ -137,6 +137,8 @@ package struct SchedulingObstacle: Hashable, Sendable {
     package var isTiedToVolume = false
     /// Every node that has its volumes is deleted or not ready.
     package var hasLostNode = false
+
+    var isNodeAway: Bool { awaitsUncordon || hasLostNode }
 }
 
 extension NodeFit {

@@ -53,6 +53,7 @@ extension RestoreRun {
         if let record = try directory.record() {
             lines.append(layout.pair("Leases", leases(found, facts, revokes: record.revokesLeases)))
         }
+        if let caveat = status?.plan?.restoreCaveat { lines.append(layout.pair("Caveat", caveat)) }
         var steps = [
             "fetch and verify the backup, and build new members from it, while the cluster serves",
             "stop all members and keep their current data for --undo",

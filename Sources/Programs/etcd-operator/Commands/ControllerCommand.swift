@@ -33,6 +33,14 @@ struct ControllerCommand: AsyncParsableCommand {
 
     @Option(
         help: ArgumentHelp(
+            "A pull Secret that each cluster's namespace has, for its new Pods. Repeatable.",
+            valueName: "name"
+        )
+    )
+    var memberImagePullSecret: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
             "A namespace to manage. Can be repeated. Default: all namespaces.",
             valueName: "namespace"
         )
@@ -83,6 +91,9 @@ struct ControllerCommand: AsyncParsableCommand {
         try page.check(metricsAddress)
         _ = try leaseTiming()
         if memberImage.isEmpty { throw ValidationError("--member-image must not be empty") }
+        if let name = memberImagePullSecret.first(where: { !TextRule.objectName.accepts($0) }) {
+            throw ValidationError("--member-image-pull-secret: \"\(name)\" is no Secret's name")
+        }
         if leaseName.isEmpty { throw ValidationError("--lease-name must not be empty") }
         if let policy = memberImagePullPolicy,
             !["Always", "IfNotPresent", "Never"].contains(policy)
@@ -134,6 +145,7 @@ struct ControllerCommand: AsyncParsableCommand {
         )
         var settings = KubernetesOperator.Configuration(memberImage: memberImage)
         settings.pullPolicy = memberImagePullPolicy
+        settings.pullSecrets = memberImagePullSecret
         settings.operatorNamespace = try required("POD_NAMESPACE")
         settings.namespaces = watchNamespace
         let controller = KubernetesOperator(

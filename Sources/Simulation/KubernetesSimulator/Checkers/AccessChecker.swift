@@ -169,7 +169,7 @@ final class AccessChecker {
                 state.password(of: name) == storedPassword(of: name)
             else { return "\(name) is Ready, but not as declared" }
         }
-        return nil
+        return world.teams.difference
     }
 
     private func storedPassword(of name: String) -> String? {

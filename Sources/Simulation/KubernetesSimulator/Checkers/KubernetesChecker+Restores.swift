@@ -30,11 +30,27 @@ extension KubernetesChecker {
 
     /// Checks that a restore stops no serving quorum of a larger cluster before its seed has room.
     func checkRoom(in plan: Plan, _ seen: Observation) {
+        checkLeftBehind(in: plan, seen)
         guard seen.seedAbsence?.cause == .noRoom, seen.spec.replicas >= 3,
             VoterSet(seen).hasQuorum
         else { return }
         for case .rebuild(.beginRestore(let restore)) in plan.steps {
             report(Self.edits, "restore \(restore.id) stops the quorum, but its seed has no room")
+        }
+    }
+
+    /// Checks that a restore removes a member that it cannot stop only once nothing else is needed.
+    private func checkLeftBehind(in plan: Plan, _ seen: Observation) {
+        guard seen.seedAbsence == nil else { return }
+        for case .markForRemoval(let name, let departure) in plan.steps
+        where departure.isForRestore == true {
+            world.stage.count(.absentMemberLeftBehind)
+            if seen.seedBuild?.failure != nil || seen.seedBuild == nil {
+                report(Self.edits, "a restore removes \(name) before its seed is built")
+            }
+            if seen.member(name)?.isRunning != false || !VoterSet(seen).hasQuorum {
+                report(Self.quorum, "a restore removes \(name), which runs or leaves no quorum")
+            }
         }
     }
 

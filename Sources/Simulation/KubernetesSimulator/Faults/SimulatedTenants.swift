@@ -63,6 +63,8 @@ final class SimulatedTenants {
         }
     }
 
+    static func encoded(_ text: String) -> String { Data(text.utf8).base64EncodedString() }
+
     /// Deletes Secrets whose owner is gone, including those written just after its deletion.
     func collectGarbage() {
         for name in Self.names {
@@ -78,7 +80,7 @@ final class SimulatedTenants {
         passwords += 1
         let password = "secret-\(passwords)"
         var secret = Object.named("\(name)-password", in: KubernetesWorld.cluster.namespace)
-        secret["data", "password"] = .string(Data(password.utf8).base64EncodedString())
+        secret["data", "password"] = .string(Self.encoded(password))
         world.store.remove(.secrets, secret.name)
         world.stage.plan(in: generator.pick([1, 5, 45]) * 1_000_000) { [unowned self, secret] in
             world.note(.fault, "Secret \(secret.name) arrives")
@@ -105,6 +107,9 @@ final class SimulatedTenants {
         } else {
             object["spec", "rotatePassword"] = .string("r\(user.rotation)")
         }
+        if world.options.hasTeams {
+            object["spec", "secretNamespaces"] = .strings(world.teams.chooseNamespaces(for: name))
+        }
         user.uid = world.store.put(.etcdUsers, object).uid
         world.note(.fault, "\(name) is declared as \(user)")
         declared[name] = user
@@ -114,6 +119,7 @@ final class SimulatedTenants {
     private func delete(_ name: String) {
         world.note(.fault, "\(name) is deleted")
         declared[name] = nil
+        world.teams.forget(name)
         world.store.remove(.etcdUsers, name)
         world.checker.access.declare(nil, as: name)
         collectGarbage()

@@ -25,6 +25,7 @@ struct APIPort: APIServer {
         {
             throw APIError(status: 500, reason: "InternalError", message: "cannot decrypt")
         }
+        if let response = try world.teams.handle(request) { return response }
         if request.resource == .events { return try record(event: request) }
         if request.resource == .quotas { world.publishQuota() }
         guard request.isWrite else { return try world.store.handle(request) }

@@ -41,7 +41,11 @@ extension OperatorProcess {
             missesEdits ? first : cachedResource
         }
         specs.users = { [self] in DeclaredUsers(served: cache.all(.etcdUsers), isComplete: true) }
-        let users = UserPorts(requests: MembersPort(process: self), store: UserSecrets(runtime))
+        let users = UserPorts(
+            requests: MembersPort(process: self),
+            store: UserSecrets(runtime),
+            copies: CopiedSecrets(runtime)
+        )
         let progress = AsyncStream.makeStream(of: Progress.self).continuation
         progress.finish()
         return ClusterWorker(

@@ -177,6 +177,9 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case roomMade
     /// A follower was removed to make room for a seed.
     case followerGivenUp
+    case absentMemberLeftBehind
+    case copyFilled
+    case copyEmptied
     /// Another workload took the room of that follower.
     case freedRoomTaken
     /// Seeds took an edited image or Pod settings during a switch.

@@ -23,10 +23,15 @@ package enum RestoreOrigin: Hashable, Sendable {
     /// Each timeline has its own ID.
     package static func dataLossID(incarnation: Int) -> String { "\(dataLossPrefix)\(incarnation)" }
 
+    /// How a new cluster starts without an answer from its store.
+    package static let waiver =
+        "to start empty without that check, set spec.healing.dataLoss.policy to Never until it runs"
+
     /// What happens before the restore begins.
     package var preparation: String {
         self == .earlierCluster
-            ? "checking the backup store for backups of an earlier cluster with this name"
+            ? "checking the backup store for backups of an earlier cluster with this name; "
+                + Self.waiver
             : "fetching the backup"
     }
 }

@@ -18,6 +18,22 @@ extension ClusterView {
             noteUpgradeNeeded(why, as: .restoreFailed, &findings)
             return []
         }
+        let known = findings.notes.count
+        let proposals = advance(wanted, &findings)
+        if wanted.origin == .requested {
+            findings.amend(
+                after: known,
+                [.restoreFailed, .restoreWaiting],
+                with: Self.stillPending
+            )
+        }
+        return proposals
+    }
+
+    private static let stillPending =
+        "it will still roll the data back, unless you remove spec.restore"
+
+    private func advance(_ wanted: ClusterSpec.Restore, _ findings: inout Findings) -> [Proposal] {
         if let wait = record.waitOfStoppedRestore {
             // A backup that cannot be fetched is reported already.
             if !beginRestore(wanted, &findings).isEmpty {
@@ -25,18 +41,19 @@ extension ClusterView {
             }
             return []
         }
-        // A restore that sets or disables the passwords lets a locked-out operator in again.
-        let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
-        let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
-        // With the members stopped, any of these would leave the restore unable to finish.
-        if let why = dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker {
-            var note = Note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
+        let absent = wanted.origin == .requested ? membersLeftBehind : []
+        let needed = members.filter { member in !absent.contains { $0.name == member.name } }
+        if let why = restoreBlocker {
+            findings.note(.unmet, .restoreFailed, "cannot start restore \(wanted.id): \(why)")
+            return []
+        }
+        if let member = needed.first(where: isLastinglyAbsent), let absence = member.absence {
+            let message = "restore \(wanted.id) is waiting for \(member.name): \(absence.message)"
+            var note = Note(.unmet, .restoreWaiting, message)
             note.remedy = members.lazy.compactMap { $0.absence?.remedyForPod }.first
             // With a quorum, the member is replaced if it does not return.
-            if voters.hasQuorum, let away = members.first(where: { $0.health == .unreachable }),
-                let absence = away.absence, absence.needsUser != true
-            {
-                (note.mayPass, note.remedy) = (true, remedy(for: absence, of: away))
+            if voters.hasQuorum, member.health == .unreachable, absence.needsUser != true {
+                (note.mayPass, note.remedy) = (true, remedy(for: absence, of: member))
             }
             findings.add(note)
             return []
@@ -46,18 +63,49 @@ extension ClusterView {
             return reserveSeedDuringFetch(for: wanted)
         }
         // No member is stopped before all can be reached.
-        if let member = members.first(where: { $0.absence != nil }), var absence = member.absence {
+        if let member = needed.first(where: { $0.absence != nil }), var absence = member.absence {
             absence.message = "\(member.name): \(absence.message)"
             noteDelay(of: wanted.id, by: absence, &findings)
             return []
         }
-        return prepareSeed(from: prepared, &findings) ?? begin
+        if let preparation = prepareSeed(from: prepared, &findings) { return preparation }
+        return absent.isEmpty ? begin : leaveBehind(absent, for: wanted.id, &findings)
+    }
+
+    /// What a restore would wait for, or give up, if one were requested now. `restore --plan`
+    /// prints it.
+    var restoreCaveat: String? {
+        guard record.activity.hasBootstrapped, record.activity.recovery == nil, isMeantToRun
+        else { return nil }
+        if spec.paused { return "it would wait until spec.paused is false" }
+        if let why = restoreBlocker { return "it could not start: \(why)" }
+        let absent = membersLeftBehind
+        let awaited = members.first { member in
+            isLastinglyAbsent(member) && !absent.contains { $0.name == member.name }
+        }
+        if let awaited, let absence = awaited.absence {
+            return "it would wait for \(awaited.name), and run later: \(absence.message)"
+        }
+        return absent.isEmpty ? nil : "it would first remove \(absent.names), whose node is away"
+    }
+
+    /// With the members stopped, any of these would leave a restore unable to finish.
+    private var restoreBlocker: String? {
+        // A restore that sets or disables the passwords lets a locked-out operator in again.
+        let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
+        let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
+        return dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker
+    }
+
+    private func isLastinglyAbsent(_ member: MemberView) -> Bool {
+        member.absence.map { !$0.isTransient || !isMeantToRun } ?? false
     }
 
     /// Keeps a stopped cluster from serving the data that a restore is about to replace. The
     /// members start if that restore fails.
     func awaitRestoreBeforeStart(_ findings: Findings) -> [Proposal] {
-        guard let id = restoreBeforeStart, isRestoreInEarnest, !findings.has(.restoreFailed)
+        guard let id = restoreBeforeStart, isRestoreInEarnest, !findings.has(.restoreFailed),
+            !findings.has(.restoreWaiting)
         else { return [] }
         let why = "it was requested while the cluster was stopped"
         return [.wait(for: "restore \(id)", because: why, recheckAfter: .milliseconds(500))]
@@ -159,9 +207,7 @@ extension ClusterView {
         members.compactMap { member in
             switch member.directory {
             case .unknown(let why), .foreign(let why): "\(member.name): \(why)"
-            case .unreachable(let absence):
-                absence.isTransient && isMeantToRun ? nil : "\(member.name): \(absence.message)"
-            case .intact, .empty, .damaged, .gone, .misplaced, .aside: nil
+            case .intact, .empty, .damaged, .gone, .misplaced, .aside, .unreachable: nil
             }
         }.first
     }

@@ -25,7 +25,9 @@ extension ClusterView {
     {
         let candidates = staying.filter { absence.freedBy?.contains($0.name) ?? true }
         let given = followerGivenUp
-        let hasNoneToGive = given == nil && (candidates.isEmpty || staying.count < 2)
+        // A member whose node is away is the one that this restore gives up.
+        let isSpare = !candidates.isEmpty && staying.count >= 2 && membersLeftBehind.isEmpty
+        let hasNoneToGive = given == nil && !isSpare
         // A rollout gives the seeds new Pods, which may find room.
         let mayPass = absence.isTransient || record.rollout != nil && rolloutHalt == nil
         var note = Note(
