@@ -228,6 +228,17 @@ extension EtcdError {
 
     // MARK: Not in etcd's table
 
+    /// Building the response would get the member killed at its memory limit.
+    package static let responseTooLarge = EtcdError(
+        Code.resourceExhausted,
+        "the response is too large for this member's memory; read fewer keys at a time"
+    )
+    /// Like `responseTooLarge`, for a write, which has taken effect.
+    package static let appliedWithoutResponse = EtcdError(
+        Code.resourceExhausted,
+        "the request was applied, but its response is too large for this member's memory"
+    )
+
     /// A log command that this version does not support. It changes nothing.
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")

@@ -23,6 +23,9 @@ package final class Keyspace {
     package var counters = KeyspaceCounters()
     /// Keys and rows that one step of a compaction looks at, at least 1.
     package var compactionBatchLimit = 1_000
+    /// The most bytes of records that one response may hold before they are encoded. It differs
+    /// between members, so it never changes what an entry does.
+    package var mostHeldBytes = Int.max
     /// Whether the owner makes a checksum at each compaction; see `compactionToHash`.
     package var hashesCompactions = false
     var hashesDue: [(revision: Int64, before: Int64)] = []

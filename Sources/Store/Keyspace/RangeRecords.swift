@@ -14,11 +14,17 @@ package struct RangeRecords: Sendable {
     private let isInKeyOrder: Bool
     private var unread: ArraySlice<Revision>
     private let indexed: IndexedRecords?
-    /// Records that are yet to be filtered or sorted.
-    private var held: [Record] = []
+    /// Records that are yet to be sorted.
+    private var held: RecordSelection
+    private let mostHeldBytes: Int
+    /// Not zero once more records would have to be held than the keyspace allows. The read then
+    /// ends without passing any.
+    package private(set) var abandonedBytes = 0
     private var pending: PendingWrites?
 
-    init(_ request: RangeRequest, _ scan: RangeScan) {
+    init(_ request: RangeRequest, _ scan: RangeScan, mostHeldBytes: Int) {
+        self.mostHeldBytes = mostHeldBytes
+        held = RecordSelection(request)
         self.request = request
         current = scan.current
         revision = scan.revision
@@ -26,11 +32,20 @@ package struct RangeRecords: Sendable {
         isInKeyOrder = request.isAnsweredInKeyOrder
         hasMore = isInKeyOrder && scan.hasMore
         unread = scan.versions[...]
+        // One more than the limit shows that there are more.
+        if request.isAnsweredInReverse, request.limit > 0, unread.count > request.limit {
+            unread = unread.suffix(Int(request.limit) + 1)
+        }
         indexed = scan.indexed
     }
 
     /// An upper bound on the records in the response, before any is read.
-    package var expectedRecords: Int { unread.count }
+    package var expectedRecords: Int {
+        request.limit > 0 ? min(unread.count, Int(request.limit)) : unread.count
+    }
+
+    /// How many records are still to be read.
+    package var unreadRecords: Int { unread.count }
 
     var upcoming: ArraySlice<Revision> { unread.prefix(Keyspace.prefetchedPerRange) }
 
@@ -92,18 +107,19 @@ package struct RangeRecords: Sendable {
         if isInKeyOrder {
             fields.split(record, omittingValue: request.keysOnly, body)
         } else {
-            held.append(Record(copying: record, fields))
+            held.add(Record(copying: record, fields))
+            guard held.heldBytes > mostHeldBytes else { return }
+            (abandonedBytes, unread) = (held.heldBytes, [])
+            held = RecordSelection(request)
         }
     }
 
     private mutating func passHeld(_ body: RecordParts) {
         guard !isInKeyOrder else { return }
-        var rows = RangeRows(revision: current, count: count)
-        rows.take(held, for: request)
-        held = []
-        hasMore = rows.more
+        let records = held.finish()
+        hasMore = held.hasMore
         let nothing: [UInt8] = []
-        for record in rows.records {
+        for record in records {
             let stored = record.bytes
             body(stored.span, nothing.span)
         }

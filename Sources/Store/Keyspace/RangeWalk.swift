@@ -29,6 +29,7 @@ package struct RangeWalk {
         if request.revision <= 0, keyspace.compactRevision > scan.revision {
             scan = try RangeScan(request, keyspace, current: keyspace.revision)
         }
-        return try scan.step(keyspace, keys: keys) ? RangeRecords(request, scan) : nil
+        guard try scan.step(keyspace, keys: keys) else { return nil }
+        return RangeRecords(request, scan, mostHeldBytes: keyspace.mostHeldBytes)
     }
 }

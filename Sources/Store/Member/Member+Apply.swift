@@ -128,7 +128,8 @@ extension Member {
         unfinishedCommand = nil
         appliedIndex = command.index
         let result = finish(command, outcome)
-        let applied = result.map(Waiters.Applied.response)
+        var applied = result.map(Waiters.Applied.response)
+        if outcome.isResponseCut { applied = .failure(.appliedWithoutResponse) }
         if needsSpaceAlarm(after: result) {
             raiseSpaceAlarm { command.waiter?.reply(applied) }
         } else {

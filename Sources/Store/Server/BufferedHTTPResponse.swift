@@ -1,3 +1,4 @@
+import GRPC
 package import NIOHTTP1
 
 /// A small, fully buffered HTTP response.
@@ -5,6 +6,8 @@ package struct BufferedHTTPResponse: Sendable {
     package var status: HTTPResponseStatus
     package var headers: HTTPHeaders
     package var body: [UInt8]
+    /// Kept until the socket has taken a large response.
+    var charge: ResponseBudget.Charge?
 
     package init(_ status: HTTPResponseStatus, _ headers: HTTPHeaders = [:], body: [UInt8] = []) {
         self.status = status

@@ -1,3 +1,4 @@
+import GRPC
 import NIOCore
 import NIOHTTP1
 
@@ -159,9 +160,25 @@ final class HTTPExchange: ChannelInboundHandler {
             context.write(wrapOutboundOut(.body(bytes)), promise: nil)
         }
         let written = context.writeAndFlush(wrapOutboundOut(.end(nil)))
+        if let charge = answer.charge { hold(charge, until: written, on: context.channel) }
         if !keepAlive {
             let channel = context.channel
             written.assumeIsolated().whenComplete { _ in channel.close(promise: nil) }
         }
+    }
+
+    /// Closes the connection if the response stays unread while other calls wait for memory.
+    private func hold(
+        _ charge: ResponseBudget.Charge,
+        until written: EventLoopFuture<Void>,
+        on channel: any Channel
+    ) {
+        let (budget, interval) = (charge.budget, TimeAmount.seconds(10))
+        let check = channel.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval)
+        {
+            _ in
+            if budget.isWanted { channel.close(promise: nil) }
+        }
+        written.whenComplete { _ in withExtendedLifetime(charge) { check.cancel() } }
     }
 }

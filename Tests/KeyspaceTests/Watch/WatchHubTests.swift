@@ -103,6 +103,64 @@ import Testing
         )
     }
 
+    @Test(arguments: [false, true])
+    func `a watch whose previous values would not fit is canceled after the revisions before`(
+        catchesUp: Bool
+    ) throws {
+        var limits = WatchHub.Limits()
+        limits.previousBytes = 2_000
+        var world = try World(limits: limits)
+        for key in ["a", "b", "c", "d"] {
+            world.apply { $0.put(key, String(repeating: "v", count: 900)) }
+        }
+        func watch() {
+            for wantsPrevious in [true, false] {
+                world.watch("a") {
+                    ($0.rangeEnd, $0.prevKv, $0.startRevision) = (bytes("z"), wantsPrevious, 6)
+                }
+            }
+        }
+        if !catchesUp { watch() }
+        world.delete("a")
+        world.delete("a", "z")
+        if catchesUp { watch() }
+        world.catchUp()
+        let replies = world.replies().filter { !$0.hasSuffix("created") }
+        let canceled = replies.filter { $0.hasPrefix("0 ") }.map { $0.drop { $0 != ":" } }
+        #expect(canceled == [": del a 6.0 (was 2)", ": compacted 8"])
+        #expect(replies.last { $0.hasPrefix("1 ") }?.hasSuffix("del c 7.1, del d 7.2") == true)
+    }
+
+    @Test func `previous values cut a slice of history short, and none is skipped`() throws {
+        var limits = WatchHub.Limits()
+        limits.sliceBytes = 500
+        var world = try World(limits: limits)
+        for key in ["a", "b"] { world.apply { $0.put(key, String(repeating: "v", count: 900)) } }
+        for key in ["a", "b"] { world.delete(key) }
+        world.watch("a") { ($0.rangeEnd, $0.prevKv, $0.startRevision) = (bytes("z"), true, 4) }
+        world.catchUp()
+        let expected = ["0 @5: created", "0 @5: del a 4.0 (was 2)", "0 @5: del b 5.0 (was 3)"]
+        #expect(world.replies() == expected)
+    }
+
+    @Test func `a deletion whose values would not fit is applied, and reaches watchers`() throws {
+        var world = try World()
+        world.driver.keyspace.mostHeldBytes = 1_000
+        for key in ["a", "b", "c"] {
+            world.apply { $0.put(key, String(repeating: "v", count: 900)) }
+        }
+        world.watch("c")
+        let request = DeleteRangeRequest.with {
+            ($0.key, $0.rangeEnd, $0.prevKv) = (bytes("a"), bytes("z"), true)
+        }
+        world.apply { driver in
+            let outcome = driver.delete(request)
+            #expect(outcome.isResponseCut)
+            return outcome
+        }
+        #expect(world.replies().last == "0 @5: del c 5.2")
+    }
+
     @Test func `previous values count toward the size limit of a watch response`() throws {
         var limits = WatchHub.Limits()
         limits.batchBytes = 1_000

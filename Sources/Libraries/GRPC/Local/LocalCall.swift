@@ -8,6 +8,9 @@ package final class LocalCall: IndirectClient {
     /// Bytes of responses that `onMessage` has not received yet.
     private(set) var bufferedBytes = 0
 
+    /// What the latest response counts against. It ends with this call, unless the client keeps it.
+    package private(set) var charge: ResponseBudget.Charge?
+
     private let eventLoop: any EventLoop
     private var onMessage: ((ByteBuffer) -> Void)?
     private var onEnd: ((GRPCStatus) -> Void)?
@@ -61,6 +64,7 @@ package final class LocalCall: IndirectClient {
         onMessage = nil
         onEnd = nil
         responses.removeAll()
+        charge = nil
         bufferedBytes = 0
     }
 
@@ -83,6 +87,7 @@ package final class LocalCall: IndirectClient {
 
     func enqueue(_ response: OutgoingMessage) {
         responses.append(response.joined)
+        charge = response.charge
         bufferedBytes += response.size
         deliverSoon()
     }

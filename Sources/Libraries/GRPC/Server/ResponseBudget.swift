@@ -5,7 +5,7 @@ import Synchronization
 package final class ResponseBudget: Sendable {
     /// Counts against the budget until its message is sent or dropped.
     package final class Charge: Sendable {
-        let budget: ResponseBudget
+        package let budget: ResponseBudget
         fileprivate let bytes: Int
 
         fileprivate init(_ bytes: Int, to budget: ResponseBudget) {
@@ -18,12 +18,24 @@ package final class ResponseBudget: Sendable {
     }
 
     private let limit: Atomic<Int>
+    private let most = Atomic(Int.max)
     private let used = Atomic(0)
     private let wanted = Atomic(false)
 
     package init(limit: Int) { self.limit = Atomic(limit) }
 
-    package func resize(to bytes: Int) { limit.store(bytes, ordering: .relaxed) }
+    package func resize(to bytes: Int, largest: Int = .max) {
+        limit.store(bytes, ordering: .relaxed)
+        most.store(largest, ordering: .relaxed)
+    }
+
+    /// The size of the largest response that the application may build, even alone.
+    package var largest: Int { most.load(ordering: .relaxed) }
+
+    /// Whether a reservation fits beside the other charges, or is the only one.
+    package func fits(_ own: Charge) -> Bool {
+        used.load(ordering: .relaxed) <= max(own.bytes, limit.load(ordering: .relaxed))
+    }
 
     package var hasRoom: Bool { hasRoom(besides: nil) }
 

@@ -72,7 +72,9 @@ extension Keyspace {
 
     private func finish(_ transaction: Transaction, _ response: ApplyResponse) -> Outcome {
         revision = transaction.current
-        return Outcome(.success(response), changes: transaction.changes)
+        var outcome = Outcome(.success(response), changes: transaction.changes)
+        outcome.isResponseCut = transaction.responseBytes > mostHeldBytes
+        return outcome
     }
 
     private func slicedCommand(

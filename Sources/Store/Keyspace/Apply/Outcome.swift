@@ -5,6 +5,8 @@ package struct Outcome: Sendable {
     package let result: Result<ApplyResponse, EtcdError>
     /// The changes in sub-revision order; empty after an error.
     package let changes: [Change]
+    /// This member has left values out of the response, so no client may get it.
+    package internal(set) var isResponseCut = false
 
     package init(_ result: Result<ApplyResponse, EtcdError>, changes: [Change] = []) {
         self.result = result

@@ -3,7 +3,7 @@ internal import EtcdProto
 /// Deletes the keys of a range in key order, alone or as part of a transaction.
 final class RangeDeletion: SlicedCommand {
     private var rest: KeyRange?
-    private let returnsValues: Bool
+    private var returnsValues: Bool
     private var response = DeleteRangeResponse()
 
     /// Keys per index lookup. Kept small because large values use up the work budget quickly.
@@ -46,6 +46,10 @@ final class RangeDeletion: SlicedCommand {
                     let record = keyspace.record(version.revision)
                     response.prevKvs.append(record.keyValue)
                     work -= record.bytes.count / bytesPerKeyOfWork
+                    transaction.responseBytes += record.bytes.count
+                    if transaction.responseBytes > keyspace.mostHeldBytes {
+                        (returnsValues, response.prevKvs) = (false, [])
+                    }
                 }
                 keyspace.delete(key, &transaction)
                 work -= 1

@@ -5,6 +5,8 @@ struct Transaction {
     /// Whether it stops before a read that could wait for the disk, and for which versions it has.
     let mayPause: Bool
     var awaited: [Revision] = []
+    /// The bytes of the ranges and deleted values in its response, including those left out.
+    var responseBytes = 0
     private(set) var changes: [Change] = []
 
     init(base: Int64, mayPause: Bool) {

@@ -84,6 +84,7 @@ final class TxnExecution: SlicedCommand {
             deletion = nil
             response.responseDeleteRange = done
         case .requestRange where !needsResponse: break
+        case .requestRange where transaction.responseBytes > keyspace.mostHeldBytes: reading = nil
         case .requestRange(let range) where range.rangeEnd.isEmpty:
             if keyspace.isCold, !range.countOnly {
                 let version = try keyspace.findVersion(for: range, current: transaction.current)
@@ -145,13 +146,16 @@ private final class TxnRange {
         if records == nil { records = try walk.step(keyspace, keys: work) }
         let bytes = min(work, .max / bytesPerKeyOfWork) * bytesPerKeyOfWork
         let pauses = transaction.mayPause
+        var size = 0
         let isFinished = records?.read(keyspace, bytes: bytes, pauses: pauses) { first, second in
             guard let record = Record([UInt8](copying: first) + [UInt8](copying: second)) else {
                 fatalError("cannot decode a record of a range")
             }
             response.kvs.append(record.keyValue)
             work -= 1 + record.bytes.count / bytesPerKeyOfWork
+            size += record.bytes.count
         }
+        transaction.responseBytes += size + (records?.abandonedBytes ?? 0)
         guard isFinished == true, let records else {
             if let next = records?.upcoming {
                 _ = keyspace.pauses(&transaction, for: next.first, then: Array(next.dropFirst()))

@@ -37,14 +37,22 @@ extension WatchHub {
             prefetched = (first, last)
             return prefetch
         }
+        var unfinished: [(watcher: Watcher, next: Int64)] = []
         for set in concerned {
             for position in set.catchingUp.indices.reversed() {
                 let watcher = set.catchingUp[position]
                 guard (first...last).contains(watcher.next),
-                    let events = set.selection(for: watcher, keyspace, &eventsNumber, meter)
+                    let (events, isCut) = select(
+                        for: watcher,
+                        keyspace,
+                        mostBytes: limits.sliceBytes
+                    )
                 else { continue }
                 if hasRoom(watcher.stream, for: events) {
                     send(watcher, events, revision: revision)
+                    guard isCut else { continue }
+                    dequeue(watcher)
+                    unfinished.append((watcher, events.lastRevision + 1))
                 } else {
                     dequeue(watcher)
                     stall(watcher)
@@ -54,6 +62,10 @@ extension WatchHub {
         }
         concerned.removeAll(keepingCapacity: true)
         advance(from: first, through: last)
+        for (watcher, next) in unfinished {
+            watcher.next = next
+            if hasRoom(watcher.stream) { place(watcher) } else { stall(watcher) }
+        }
         return nil
     }
 
@@ -79,11 +91,7 @@ extension WatchHub {
         let compacted = keyspace.compactRevision
         for position in catchingUp.indices.reversed() {
             let watcher = catchingUp[position]
-            guard watcher.next < compacted else { continue }
-            leave(watcher)
-            watcher.state = .compacted
-            // As in etcd, the header carries no revision.
-            reply(watcher.stream, watcher.id, revision: 0, .compacted(compacted))
+            if watcher.next < compacted { cancel(watcher, asCompactedAt: compacted) }
         }
     }
 

@@ -14,7 +14,7 @@ extension WatchHub {
             }
             revision = main
             let unprepared = changes.dropFirst(preparedChanges)
-            preparedChanges = 0
+            (preparedChanges, preparedBytes) = (0, 0)
             guard watcherCount > 0 else { continue }
             for change in unprepared { note(change) }
         }
@@ -37,7 +37,12 @@ extension WatchHub {
                 if set.events.isEmpty {
                     set.preparesPrevious = set.synced.contains { $0.options.contains(.previous) }
                 }
-                note(set.preparesPrevious ? event().withPrevious(in: keyspace) : event(), for: set)
+                guard set.preparesPrevious, preparedBytes < limits.previousBytes / 2 else {
+                    return note(event(), for: set)
+                }
+                let complete = event().withPrevious(in: keyspace)
+                preparedBytes += complete.previous?.count ?? 0
+                note(complete, for: set)
             }
         }
     }
@@ -50,14 +55,8 @@ extension WatchHub {
         // Iterate backwards, because removing a stalled watcher moves the last one into its slot.
         for position in set.synced.indices.reversed() {
             let watcher = set.synced[position]
-            let events = set.selection(
-                for: watcher,
-                keyspace,
-                &eventsNumber,
-                meter,
-                mostBytes: limits.batchBytes
-            )
-            guard let events else { continue }
+            guard let (events, _) = select(for: watcher, keyspace, mostBytes: limits.batchBytes)
+            else { continue }
             guard hasRoom(watcher.stream, for: events) else {
                 watcher.next = events.firstRevision
                 set.removeSynced(watcher)
@@ -70,6 +69,30 @@ extension WatchHub {
             if watcher.next <= newest { hasMore = true }
         }
         return hasMore
+    }
+
+    /// Nil if the watcher has no events, or has been canceled because they are too large.
+    func select(
+        for watcher: Watcher,
+        _ keyspace: Keyspace,
+        mostBytes: Int
+    ) -> (events: WatchEvents, isCut: Bool)? {
+        let room = roomForPrevious
+        let selected = watcher.keys.selection(
+            for: watcher,
+            keyspace,
+            &eventsNumber,
+            meter,
+            mostBytes: mostBytes,
+            mostPrevious: room
+        )
+        switch selected {
+        case .nothing: return nil
+        case .events(let events, let isCut): return (events, isCut)
+        case .tooLarge(let revision):
+            cancel(watcher, asCompactedAt: revision + 1)
+            return nil
+        }
     }
 
     private func note(_ change: Change) {
@@ -122,7 +145,7 @@ extension WatchHub {
         prefetched = nil
         for set in concerned { set.clearEvents(meter) }
         concerned = []
-        preparedChanges = 0
+        (preparedChanges, preparedBytes) = (0, 0)
         defer { runPostponedRequests() }
         let all = streams.values.flatMap(\.watchers.values)
         // Sort by ID, so that the order of replies is deterministic.

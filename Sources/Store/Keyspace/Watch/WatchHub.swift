@@ -41,6 +41,8 @@ package final class WatchHub {
     var concerned: [WatcherSet] = []
     /// How many changes of the next transaction are noted in those sets already; see `prepare`.
     var preparedChanges = 0
+    /// The bytes of the previous values that were read for those changes.
+    var preparedBytes = 0
     /// Requests that wait for that transaction, in order.
     var postponed: [(stream: WatchStream, request: (WatchHub) -> Void)] = []
     var eventsNumber: UInt64 = 0
@@ -62,6 +64,12 @@ package final class WatchHub {
         /// Bytes after which a reply to a synced watcher takes no further revision. It is far below
         /// the 4 MiB that many clients accept.
         package var batchBytes = 64 << 10
+        /// The same for a watcher that is catching up. Only previous values fill so much.
+        package var sliceBytes = 2 << 20
+        /// Bytes of the previous values of one revision, which cannot be split. A watcher that
+        /// needs more is canceled as if the revision were compacted, so that its client reads the
+        /// keys again. Otherwise one deletion would kill every watched member, after each restart.
+        package var previousBytes = Int.max
 
         package init() {}
     }
@@ -72,8 +80,22 @@ package final class WatchHub {
         self.limits = limits
     }
 
-    /// Changes `Limits.allBytes`.
-    package func limitQueues(to bytes: Int) { limits.allBytes = bytes }
+    /// Changes these two of `Limits`.
+    package func limit(allBytes: Int, previousBytes: Int) {
+        (limits.allBytes, limits.previousBytes) = (allBytes, previousBytes)
+    }
+
+    /// What is left of `Limits.previousBytes`. Shared replies count several times in
+    /// `queuedBytes`, so a part is always left.
+    var roomForPrevious: Int { max(limits.previousBytes - queuedBytes, limits.previousBytes / 4) }
+
+    /// Ends a watcher that cannot get the history before `revision`.
+    func cancel(_ watcher: Watcher, asCompactedAt revision: Int64) {
+        leave(watcher)
+        watcher.state = .compacted
+        // As in etcd, the header carries no revision.
+        reply(watcher.stream, watcher.id, revision: 0, .compacted(revision))
+    }
 
     // MARK: Streams
 

@@ -11,12 +11,20 @@ final class WatcherSet {
     private(set) var events: [WatchEvent] = []
     /// Whether the events of a transaction that is being prepared get their previous values.
     var preparesPrevious = false
-    private var selections: [(Selection, WatchEvents?)] = []
+    private var selections: [(Selection, Selected)] = []
 
     /// The cache key for the events of watchers with the same position and options.
     private struct Selection: Hashable {
         let first: Int
         let content: Watch.Options
+    }
+
+    enum Selected {
+        case nothing
+        /// `isCut` if events are left after these.
+        case events(WatchEvents, isCut: Bool)
+        /// The previous values of the next revision are too large.
+        case tooLarge(revision: Int64)
     }
 
     init(_ range: KeyRange) {
@@ -65,35 +73,49 @@ final class WatcherSet {
         selections = []
     }
 
-    /// The events to send to a watcher from its position on, or nil if there are none.
+    /// The events to send to a watcher from its position on.
     ///
-    /// - Parameter mostBytes: The selection ends with the revision that reaches this size. It must
-    ///   not change until the events are cleared.
+    /// - Parameters:
+    ///   - mostBytes: The selection ends with the revision that reaches this size. It must not
+    ///     change until the events are cleared.
+    ///   - mostPrevious: The most bytes of previous values in one revision.
     func selection(
         for watcher: Watcher,
         _ keyspace: Keyspace,
         _ number: inout UInt64,
         _ meter: EventWorkTicker,
-        mostBytes: Int = .max
-    ) -> WatchEvents? {
+        mostBytes: Int,
+        mostPrevious: Int
+    ) -> Selected {
         let first = events.partitionPoint { $0.revision.main < watcher.next }
         let key = Selection(first: first, content: watcher.options.content)
-        guard key.first < events.count else { return nil }
+        guard key.first < events.count else { return .nothing }
         if let known = selections.first(where: { $0.0 == key }) { return known.1 }
         var list: [WatchEvent] = []
-        var size = 0
+        var (size, previousSize, complete) = (0, 0, 0)
+        var selected = Selected.nothing
+        var isCut = false
         for event in events[key.first...] where key.content.admits(event) {
-            if size >= mostBytes, event.revision.main != list.last?.revision.main { break }
+            if event.revision.main != list.last?.revision.main {
+                isCut = size >= mostBytes
+                if isCut { break }
+                (previousSize, complete) = (0, list.count)
+            }
             let wantsPrevious = key.content.contains(.previous)
             let sent = wantsPrevious ? event.withPrevious(in: keyspace) : event.withoutPrevious
             meter.count()
             list.append(sent)
             size += sent.size
+            previousSize += sent.previous?.count ?? 0
+            // One key always passes.
+            guard previousSize > mostPrevious, list.count > complete + 1 else { continue }
+            list.removeSubrange(complete...)
+            (selected, isCut) = (.tooLarge(revision: event.revision.main), true)
+            break
         }
-        var selected: WatchEvents?
         if !list.isEmpty {
             number += 1
-            selected = WatchEvents(list, number: number)
+            selected = .events(WatchEvents(list, number: number), isCut: isCut)
         }
         if selections.count == WatcherSet.mostSelections { selections.removeFirst() }
         selections.append((key, selected))

@@ -1,4 +1,5 @@
 import GRPC
+import Keyspace
 import NIOCore
 import NIOHTTP1
 
@@ -15,6 +16,8 @@ final class GatewayCall {
     private var unsentBytes = 0
 
     private static let maxUnsentBytes = 256 << 10
+    /// How many times its size a response takes on its way to JSON.
+    private static let expansion = 5
 
     init(
         _ route: GatewayRoute,
@@ -53,14 +56,18 @@ final class GatewayCall {
     }
 
     private func received(_ message: ByteBuffer) {
+        let charge = call?.charge
+        if let charge, message.readableBytes > charge.budget.largest / Self.expansion {
+            return end(ServiceCalls.status(.responseTooLarge))
+        }
         switch GatewayJSON.response(message, for: route) {
         case .failure(let status): end(status)
         case .success(let json):
             guard route.kind == .unary else { return stream(json) }
             cancel()
-            response.send(
-                BufferedHTTPResponse(.ok, ["Content-Type": "application/json"], body: json)
-            )
+            var answer = BufferedHTTPResponse(.ok, ["Content-Type": "application/json"], body: json)
+            answer.charge = charge?.budget.reserve(Self.expansion * message.readableBytes)
+            response.send(answer)
         }
     }
 

@@ -1,4 +1,5 @@
 import GRPC
+import Keyspace
 import Logging
 import Member
 import NIOCore
@@ -31,8 +32,9 @@ final class BudgetKeeper {
         budget = new
         // Also if nothing has changed: a snapshot reopens the member with its first budget.
         loop.member.limitWrites(pendingBytes: new.pendingBytes, waitingBytes: new.waitingBytes)
-        responses.budget.resize(to: new.responseBytes)
-        watches.limitUnread(to: new.watchBytes)
+        loop.member.keyspace.mostHeldBytes = new.heldBytes
+        responses.budget.resize(to: new.responseBytes, largest: new.largestResponse)
+        watches.follow(new)
         // Together, the members of a machine list its processes once in ten seconds.
         let pause = TimeAmount.seconds(10 * Int64(share.members))
         loop.eventLoop.assumeIsolated().scheduleTask(in: pause) { self.measure() }

@@ -8,6 +8,10 @@ package struct MemoryBudget: Equatable, Sendable {
     package let responseBytes: Int
     /// Unread watch events.
     package let watchBytes: Int
+    /// One response whose records are copied straight into it. It then runs alone.
+    package let largestResponse: Int
+    /// The records of one response or watch event that are held before they are encoded.
+    package let heldBytes: Int
 
     /// - Parameter share: The member's memory in bytes.
     package init(share: Int = .max) {
@@ -15,5 +19,7 @@ package struct MemoryBudget: Equatable, Sendable {
         waitingBytes = min(max(share / 16, 4 << 20), 256 << 20)
         responseBytes = min(max(share / 4, 16 << 20), 256 << 20)
         watchBytes = min(max(share / 8, 8 << 20), 256 << 20)
+        largestResponse = max(share / 3 * 2, 16 << 20)
+        heldBytes = min(max(share / 4, 16 << 20), 1 << 30)
     }
 }

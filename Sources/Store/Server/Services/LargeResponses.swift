@@ -9,7 +9,13 @@ final class LargeResponses {
 
     let budget: ResponseBudget
     private let eventLoop: any EventLoop
-    private var waiting = CircularBuffer<(call: ServerCall, retry: () -> Void)>()
+    private var waiting = CircularBuffer<Waiter>()
+
+    private struct Waiter {
+        let call: ServerCall
+        var reservation: ResponseBudget.Charge?
+        let retry: () -> Void
+    }
 
     init(limit: Int, eventLoop: any EventLoop) {
         budget = ResponseBudget(limit: limit)
@@ -22,7 +28,24 @@ final class LargeResponses {
 
     /// Calls `retry` once the budget allows it, unless the call has ended by then.
     func awaitRoom(for call: ServerCall, _ retry: @escaping () -> Void) {
-        waiting.append((call, retry))
+        waiting.append(Waiter(call: call, retry: retry))
+        startChecking()
+    }
+
+    /// Two reservations would wait for each other.
+    var mayAwaitFit: Bool { waiting.first?.reservation == nil }
+
+    /// Calls `resume` once the reservation fits. It keeps later calls out meanwhile.
+    func awaitFit(
+        of reservation: ResponseBudget.Charge,
+        for call: ServerCall,
+        _ resume: @escaping () -> Void
+    ) {
+        waiting.prepend(Waiter(call: call, reservation: reservation, retry: resume))
+        startChecking()
+    }
+
+    private func startChecking() {
         guard !budget.isWanted else { return }
         budget.isWanted = true
         scheduleCheck()
@@ -44,7 +67,8 @@ final class LargeResponses {
     private func scheduleCheck() {
         eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(2)) {
             while self.waiting.first?.call.isOver == true { self.waiting.removeFirst() }
-            if self.hasRoom { self.waiting.popFirst()?.retry() }
+            let fits = self.waiting.first?.reservation.map(self.budget.fits) ?? self.hasRoom
+            if fits { self.waiting.popFirst()?.retry() }
             self.budget.isWanted = !self.waiting.isEmpty
             if self.budget.isWanted { self.scheduleCheck() }
         }

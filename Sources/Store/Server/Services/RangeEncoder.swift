@@ -9,7 +9,7 @@ package import NIOCore
 package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     package enum Outcome: Sendable {
         case message(ByteBuffer)
-        /// The response would exceed protobuf's limit of 2 GiB.
+        /// The response would exceed the member's memory, or protobuf's limit of 2 GiB.
         case tooLarge
     }
 
@@ -18,12 +18,15 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     private var message: RangeMessage
 
     /// - Parameter header: Without a revision, it gets the one at which the walk began.
-    package init(_ records: RangeRecords, header: ResponseHeader) {
+    package init(_ records: RangeRecords, header: ResponseHeader, mostBytes: Int = .max) {
         self.records = records
         expectedRecords = records.expectedRecords
         let revision = header.revision == 0 ? records.current : header.revision
         message = RangeMessage(header, revision: revision)
+        message.mostBytes = min(message.mostBytes, mostBytes)
     }
+
+    var unreadRecords: Int { records.unreadRecords }
 
     /// Encodes about `bytes` of records; nil if more are left.
     package func start(_ keyspace: Keyspace, bytes: Int) -> Outcome? {
@@ -47,6 +50,8 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
 
     /// Encodes the remaining records on any thread.
     package func finish(from view: any BackendView) throws(BackendError) -> Outcome {
+        // Growing by steps would leave a freed copy of each size behind.
+        message.reserve(estimatedSize + estimatedSize / 8)
         try records.readRest(from: view) {
             message.append($0, $1, expectedRecords: expectedRecords)
         }
@@ -54,7 +59,7 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     }
 
     private func outcome() -> Outcome {
-        guard !message.isTooLarge else { return .tooLarge }
+        guard !message.isTooLarge, records.abandonedBytes == 0 else { return .tooLarge }
         message.finish(count: Int64(records.count), hasMore: records.hasMore)
         return .message(message.bytes)
     }
@@ -87,10 +92,10 @@ private struct RangeMessage {
     private(set) var recordCount = 0
     /// Records were left out, so the bytes must not be sent.
     private(set) var isTooLarge = false
+    var mostBytes = Int(Int32.max) - ByteBuffer.responseOverhead
 
     /// The first record may be far larger than the others, so an estimate from it is capped.
     private static let mostEstimatedBytes = 4 << 20
-    private static let mostBytes = Int(Int32.max) - ByteBuffer.responseOverhead
     /// The most bytes of a record's tag and length.
     private static let recordOverhead = 6
 
@@ -113,8 +118,8 @@ private struct RangeMessage {
     /// Adds a record that comes in two parts.
     mutating func append(_ first: Span<UInt8>, _ second: Span<UInt8>, expectedRecords: Int) {
         let length = first.count + second.count
-        guard bytes.writerIndex + length <= Self.mostBytes else {
-            isTooLarge = true
+        guard !isTooLarge, bytes.writerIndex + length <= mostBytes else {
+            (isTooLarge, bytes) = (true, ByteBuffer())
             return
         }
         if bytes.writerIndex == 0 {
@@ -123,6 +128,11 @@ private struct RangeMessage {
         }
         bytes.writeField(2, first, second)
         recordCount += 1
+    }
+
+    /// Pages that are never written take no memory.
+    mutating func reserve(_ size: Int) {
+        if bytes.writerIndex > 0 { bytes.reserveCapacity(min(size, mostBytes)) }
     }
 
     mutating func finish(count: Int64, hasMore: Bool) {

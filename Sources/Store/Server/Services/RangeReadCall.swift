@@ -84,7 +84,8 @@ final class RangeReadCall {
             walk = nil
             let encoder = RangeEncoder(
                 records,
-                header: transaction?.rangeHeader ?? calls.bareHeader
+                header: transaction?.rangeHeader ?? calls.bareHeader,
+                mostBytes: calls.largeResponses.budget.largest - 2 * (transaction?.size ?? 0)
             )
             // A read that will wait holds its first records meanwhile, so it takes few.
             let isUnhindered = self.threads.isIdle && hasRoom
@@ -96,15 +97,44 @@ final class RangeReadCall {
             }
             guard hasRoom else { return restartWhenBudgetAllows() }
             let threads = keyspace.isCold ? calls.loop.coldReads : self.threads
-            threads.acquire(for: calls.auth.party(of: call), records: records.expectedRecords) {
-                self.calls.loop.perform { self.handOver(encoder, to: threads) }
-            }
+            queue(encoder, for: threads)
         } catch {
             // A compaction has passed the transaction's revision. If it has also passed one that
             // the client asked for, the next start fails.
             guard case .compacted = error, transaction != nil else { return fail(error) }
             calls.loop.perform { self.begin() }
         }
+    }
+
+    /// - Parameter hasFitted: Its reservation has been waited for.
+    private func queue(_ encoder: RangeEncoder, for threads: RangeThreads, hasFitted: Bool = false)
+    {
+        threads.acquire(for: calls.auth.party(of: call), records: encoder.unreadRecords) {
+            self.calls.loop.perform {
+                guard !self.call.isOver, hasFitted || self.reserve(for: encoder, threads) else {
+                    return threads.release()
+                }
+                self.handOver(encoder, to: threads)
+            }
+        }
+    }
+
+    /// Returns false if the read has to wait for room.
+    private func reserve(for encoder: RangeEncoder, _ threads: RangeThreads) -> Bool {
+        let responses = calls.largeResponses
+        let hadRoom = hasRoom
+        reservation = nil
+        let room = responses.budget.reserve(encoder.estimatedSize + (transaction?.size ?? 0))
+        reservation = room
+        if hadRoom, responses.budget.fits(room) { return true }
+        if hadRoom, responses.mayAwaitFit {
+            responses.awaitFit(of: room, for: call) {
+                self.queue(encoder, for: threads, hasFitted: true)
+            }
+        } else {
+            restartWhenBudgetAllows()
+        }
+        return false
     }
 
     /// Drops what was read, and restarts once the large-response budget allows it.
@@ -115,17 +145,10 @@ final class RangeReadCall {
     }
 
     private func handOver(_ encoder: RangeEncoder, to threads: RangeThreads) {
-        guard !call.isOver else { return threads.release() }
-        guard hasRoom else {
-            threads.release()
-            return restartWhenBudgetAllows()
-        }
         guard keyspace === calls.member.keyspace, encoder.detach(from: keyspace) else {
             threads.release()
             return begin()
         }
-        let expected = encoder.estimatedSize + (transaction?.size ?? 0)
-        reservation = calls.largeResponses.budget.reserve(expected)
         let finish = { @Sendable (view: any BackendView) throws(BackendError) in
             try encoder.finish(from: view)
         }
@@ -139,9 +162,9 @@ final class RangeReadCall {
     }
 
     private func respond(_ outcome: RangeEncoder.Outcome) {
-        guard case .message(let message) = outcome else { return calls.failAsTooLarge(call) }
+        guard case .message(let message) = outcome else { return fail(.responseTooLarge) }
         guard let transaction else { return send(OutgoingMessage(message)) }
-        guard transaction.add(message) else { return calls.failAsTooLarge(call) }
+        guard transaction.add(message) else { return fail(.responseTooLarge) }
         // The last range is sent at once, so that it is counted before another read starts.
         guard transaction.nextRange != nil else { return send(transaction.message) }
         calls.loop.perform { self.continueWalk() }

@@ -25,8 +25,4 @@ extension ServiceCalls {
             }
         }
     }
-
-    func failAsTooLarge(_ call: ServerCall) {
-        call.abort(GRPCStatus(.internalError, "grpc: error marshalling response: tooLarge"))
-    }
 }

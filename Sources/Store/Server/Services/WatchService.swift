@@ -2,6 +2,7 @@ import Dispatch
 import EtcdProto
 import GRPC
 import Keyspace
+import Logging
 import Member
 import NIOCore
 import Raft
@@ -49,7 +50,9 @@ final class WatchService {
 
     var statistics: WatchStatistics { hub.statistics }
 
-    func limitUnread(to bytes: Int) { hub.limitQueues(to: bytes) }
+    func follow(_ budget: MemoryBudget) {
+        hub.limit(allBytes: budget.watchBytes, previousBytes: budget.heldBytes)
+    }
 
     /// The streams that have watches, and how many.
     var counts: [(stream: ServerStream, count: Int)] {
@@ -136,6 +139,14 @@ final class WatchService {
         let term = calls.member.term.rawValue
         for reply in hub.takeReplies() {
             if case .events(let events) = reply.content { Self.freeInBackgroundIfLarge(events) }
+            if case .compacted(let next) = reply.content,
+                next > calls.member.keyspace.compactRevision
+            {
+                calls.loop.logger.warning(
+                    "canceled a watch as compacted: the previous values would not fit the memory",
+                    metadata: ["revision": "\(next - 1)"]
+                )
+            }
             guard let session = sessions[reply.stream] else { continue }
             messages.encode(reply, term: term) { session.stream.send($0) }
         }
