@@ -29,7 +29,8 @@ struct WorkPodShell {
         throw CommandFailure(
             .failed,
             "this command needs pod \(cluster.workPod), which is not running",
-            remedy: why ?? "see the events of \(cluster.name.argument)"
+            remedy: why ?? "it is being moved or started, so try again shortly, or see `kubectl "
+                + "etcd-operator describe \(cluster.name.argument)`"
         )
     }
 

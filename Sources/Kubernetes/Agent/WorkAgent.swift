@@ -157,6 +157,9 @@ package final class WorkAgent: Sendable {
         logFailure("cannot save the declared backups") { () throws(OperatorError) in
             try volume.directory.save(keptRequests: request.keptRequests)
         }
+        logFailure("cannot save the delta log's missed times") { () throws(OperatorError) in
+            if let pause = request.pause { try volume.directory.save(pause) }
+        }
         logFailure("cannot save the status") { () throws(OperatorError) in
             try volume.save(request.status, requests: request.requests)
         }

@@ -22,6 +22,7 @@ extension AgentClient: WorkConnection {
         status: ClusterStatus?,
         requests: [EtcdBackup],
         keeping kept: [String]?,
+        pause: LogPause?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
@@ -29,6 +30,7 @@ extension AgentClient: WorkConnection {
         request.status = status
         request.requests = requests
         request.keptRequests = kept
+        request.pause = pause
         request.site = Self.site
         request.credentials = credentials
         let body = JSON.encode(request, pretty: false)

@@ -17,6 +17,7 @@ package protocol WorkConnection: Sendable {
         status: ClusterStatus?,
         requests: [EtcdBackup],
         keeping kept: [String]?,
+        pause: LogPause?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport
@@ -110,6 +111,8 @@ extension AgentRequest {
         package var status: ClusterStatus?
         package var requests: [EtcdBackup] = []
         package var keptRequests: [String]?
+        /// Nil keeps the stored one.
+        package var pause: LogPause?
         /// Identifies the Kubernetes cluster.
         package var site: String?
         package var credentials: JobCredentials?

@@ -25,6 +25,8 @@ final class StatusPublisher: Sendable {
 
     private struct State {
         var latest: ClusterStatus?
+        /// When this operator computed it.
+        var latestAt: Timestamp?
         /// Shown instead of `latest` while the worker has no spec to reconcile.
         var rejected: ClusterStatus?
         /// The API server's generation of the spec that the worker last read.
@@ -103,6 +105,13 @@ final class StatusPublisher: Sendable {
     /// The latest status, written or not.
     var latest: ClusterStatus? { state.withLock { $0.latest } }
 
+    var latestWithTime: (ClusterStatus, Timestamp)? {
+        state.withLock { state in
+            guard let status = state.latest, let time = state.latestAt else { return nil }
+            return (status, time)
+        }
+    }
+
     /// Later statuses describe this generation.
     func observe(generation: Int64) {
         state.withLock { state in
@@ -152,7 +161,8 @@ final class StatusPublisher: Sendable {
     }
 
     func publish(_ status: ClusterStatus) async throws(OperatorError) {
-        state.withLock { $0.latest = status }
+        let now = clocks.wallNow()
+        state.withLock { ($0.latest, $0.latestAt) = (status, now) }
         try await write()
     }
 

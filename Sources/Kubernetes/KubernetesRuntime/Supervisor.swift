@@ -145,6 +145,17 @@ final class Supervisor: Sendable {
                 tasks.addTask { await scope.services.run(onChange: onService) }
             }
             tasks.addTask { await self.supervise() }
+            tasks.addTask { await self.samplePausedLogs() }
+        }
+    }
+
+    /// See `LogPause`.
+    private func samplePausedLogs() async {
+        while (try? await Task.sleep(for: .seconds(1))) != nil {
+            let now = Clocks.machine.monotonicNow()
+            for running in allWorkers.values where running.runtime.work.pause.wantsSample(at: now) {
+                running.worker.trigger()
+            }
         }
     }
 

@@ -11,6 +11,8 @@ package struct RevisionBounds: Hashable, Sendable {
     /// The next read with a different revision. The revisions between the two may have existed too.
     /// Nil if nothing has changed since.
     package let after: Read?
+    /// Nothing was read for a while, in which the revision changed, so it is only a lower bound.
+    package var isRough = false
 }
 
 extension BackupSeries {
@@ -210,6 +212,8 @@ extension RevisionBounds {
             )
         }
         self.init(before: before, after: after)
+        guard let after, after.revision > before.revision else { return }
+        isRough = time.since(before.time) > .seconds(3)
     }
 }
 

@@ -96,6 +96,9 @@ struct S3Failure: ServiceFailure {
                 remedy: "check the bucket's name, and that the endpoint does not include it"
             )
         case (_, 404): return StoreError(.notFound, what)
+        case ("", 400) where name == nil:
+            let remedy = "if the server requires TLS, let the endpoint begin with https://"
+            return StoreError(.other, what, remedy: remedy)
         default: return StoreError(.other, what)
         }
     }

@@ -133,6 +133,7 @@ struct DeltaSession: Sendable {
         var last = host.clocks.monotonicNow()
         var answered = last
         var term: UInt64 = 0
+        var hasRead = false
         let directory = LogDirectory(of: cluster.backups)
         do throws(OperatorError) {
             try writer.tell()
@@ -146,7 +147,9 @@ struct DeltaSession: Sendable {
                         try writer.recordDivergence()
                         return .failed(OperatorError(reverted: record, evidence))
                     }
-                    await collector.add(read.moment)
+                    let missed = hasRead ? [] : writer.samples(from: start, before: read.moment)
+                    hasRead = true
+                    for moment in missed + [read.moment] { await collector.add(moment) }
                     writer.remember(read.moment)
                     writer.note(read)
                     answered = host.clocks.monotonicNow()

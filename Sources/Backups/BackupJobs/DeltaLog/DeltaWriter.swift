@@ -106,7 +106,8 @@ final class DeltaWriter: Sendable {
         }
         seen.uploads = nil
         // Segments that are written again lack the reads that they had.
-        let sampled = last?.incarnation == record.incarnation ? last?.sampled : nil
+        let own = last?.incarnation == record.incarnation ? last?.sampled : nil
+        let sampled = own ?? directory.pause(of: timelineName)?.sampled
         seen.sampled = sampled.flatMap { $0.last.revision < start.revisions[0] ? $0 : nil }
         state = Mutex(State(seen: seen, previous: start.previous))
         let isPair = spec.secondary.store.isThere
@@ -163,10 +164,17 @@ final class DeltaWriter: Sendable {
     func sample(before revision: Int64) -> Moment? {
         guard let last = state.withLock({ $0.seen.sampled?.last }), last.revision == revision - 1
         else { return nil }
-        var sample = Moment()
-        sample.revision = last.revision
-        (sample.begun, sample.ended) = (last.time.milliseconds, last.time.milliseconds)
-        return sample
+        return Moment(last)
+    }
+
+    /// The operator's samples from the pause before a watch's first read.
+    func samples(from revision: Int64, before read: Moment) -> [Moment] {
+        let found = directory.pause(of: timelineName)?.samples(
+            from: revision - 1,
+            before: .init(read)
+        )
+        let known = sample(before: revision)?.ended ?? 0
+        return (found ?? []).map { Moment($0) }.filter { $0.ended > known }
     }
 
     /// Keeps a clock sample for the next watch, which starts without one.
@@ -331,7 +339,9 @@ final class DeltaWriter: Sendable {
             if isNews { try tell() }
             return .done
         } catch {
-            state.withLock { $0.seen.failure = error.description }
+            let isBare = error.problem.kind == .full && error.remedy.isEmpty
+            let failure = isBare ? "\(error); \(StoreUsage.advice)" : error.description
+            state.withLock { $0.seen.failure = failure }
             return .waits
         }
     }
@@ -438,5 +448,13 @@ final class DeltaWriter: Sendable {
         let need = host.random()
         state.withLock { ($0.seen.needsFull, $0.seen.need) = (reason, need) }
         try tell()
+    }
+}
+
+extension Moment {
+    fileprivate init(_ sample: SampledSpan.Sample) {
+        self.init()
+        revision = sample.revision
+        (begun, ended) = (sample.time.milliseconds, sample.time.milliseconds)
     }
 }

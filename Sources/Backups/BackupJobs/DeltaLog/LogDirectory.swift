@@ -10,6 +10,7 @@ package import ProcessesAndFiles
 ///     lock, progress    of the running writer (`JobDirectory`)
 ///     state.json        LogObservation; may be lost without harm
 ///     attempts.json     the jobs that died at one revision; may be lost without harm
+///     pause.json        `LogPause`, in a work Pod
 ///     <timeline>/       segments waiting for upload, in their stored form
 struct LogDirectory: Sendable {
     let path: String

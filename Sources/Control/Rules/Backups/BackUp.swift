@@ -59,7 +59,11 @@ extension ClusterView {
             if awaitsFirstSave { return nil }
             // After a recovery or restore, earlier backups no longer describe the cluster.
             let isRebuilt = backups.last.map { $0.incarnation < record.incarnation } ?? false
-            let why = "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
+            var why = "the \(isRebuilt ? "new timeline" : "cluster") has no backup yet"
+            // A new work volume has yet to learn what the store holds.
+            if record.isOnKubernetes, backups.last == nil, backups.looked == nil {
+                why = "the work Pod has taken no backup yet"
+            }
             return isRebuilt || takesBackups(backups) ? BackupJobRequest(why) : nil
         }
         guard takesBackups(backups) else { return nil }

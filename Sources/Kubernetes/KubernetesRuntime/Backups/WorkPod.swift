@@ -13,6 +13,7 @@ final class WorkPod: Sendable {
     private let records: ConfigMapRecords
     private let shared: SharedObjects
     private let work = Mutex(WorkState())
+    let pause = PauseSampler()
     private let sequence = Atomic<UInt64>(0)
 
     init(_ context: ClusterContext, records: ConfigMapRecords, shared: SharedObjects) {
@@ -185,6 +186,9 @@ final class WorkPod: Sendable {
 
     func inspect(_ record: ClusterRecord, credentials: JobCredentials) async {
         guard record.wantsWorkPod else { return work.withLock { $0 = WorkState() } }
+        if let (status, time) = records.publisher.latestWithTime {
+            pause.add(status, since: time, of: record, at: context.clocks.wallNow())
+        }
         let objects = WorkObjects(record, defaults: context.podDefaults)
         var evidence = MemberEvidence()
         evidence.isPaused = record.accepted.spec.paused
@@ -214,6 +218,7 @@ final class WorkPod: Sendable {
             evidence.agentError = "its Pod is outdated\(hold ?? "")"
         }
         let (now, wall) = (context.clocks.monotonicNow(), context.clocks.wallNow())
+        pause.observe(report?.backups, of: record, at: now)
         var state = work.withLock { $0 }
         state.update(report, evidence, of: record, at: now, wall: wall)
         let blocker = state.absence.flatMap { $0.isTransient ? nil : $0.message }
@@ -252,6 +257,7 @@ final class WorkPod: Sendable {
             status: records.publisher.latest,
             requests: context.backupRequests(),
             keeping: context.keptRequests(),
+            pause: pause.unsaved,
             credentials: forJobs,
             epoch: records.epoch
         )
@@ -292,7 +298,7 @@ final class WorkPod: Sendable {
                 return
             }
             if known.reportedAt > startedAt, report.agent != started.agent {
-                throw OperatorError(.control, "cannot \(job): the work Pod was restarted")
+                throw OperatorError(.control, "the work Pod was restarted during its job: \(job)")
             }
             let silence = context.clocks.monotonicNow() - max(known.reportedAt, startedAt)
             if silence > .seconds(120) { break }

@@ -58,6 +58,7 @@ extension LimitedAgent: WorkConnection where Connection == any WorkConnection {
         status: ClusterStatus?,
         requests: [EtcdBackup],
         keeping kept: [String]?,
+        pause: LogPause?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
@@ -68,6 +69,7 @@ extension LimitedAgent: WorkConnection where Connection == any WorkConnection {
             status: status,
             requests: requests,
             keeping: kept,
+            pause: pause,
             credentials: credentials,
             epoch: epoch
         )

@@ -53,6 +53,12 @@ extension BackupScope {
 /// Says which revision a point in time is. Standard output may be data, so this avoids it.
 func announceResolution(of past: PastSnapshot, _ suffix: String = "") {
     Terminal.standardError.write("note: resolved to \(past.resolution())\(suffix)\n")
+    guard let moment = past.target?.moment, moment.isRough, let after = moment.after else { return }
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    Terminal.standardError.write(
+        "\(label) the next timestamp is \(after.time), so revisions up to \(after.revision) may "
+            + "have existed at that time; see `backup log`, and name a revision\n"
+    )
 }
 
 /// Warns that `latest` stops at a gap in the delta log.

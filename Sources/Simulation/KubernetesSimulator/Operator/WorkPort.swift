@@ -17,6 +17,7 @@ struct WorkPort: WorkConnection {
         status: ClusterStatus?,
         requests: [EtcdBackup],
         keeping kept: [String]?,
+        pause: LogPause?,
         credentials: JobCredentials,
         epoch: UInt64
     ) async throws(OperatorError) -> WorkReport {
