@@ -24,6 +24,10 @@ void clinux_retain_free_memory(void) {
               mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD) == 1;
 }
 
+void clinux_retain_only_below(int size) {
+    if (retains) mallopt(M_MMAP_THRESHOLD, size);
+}
+
 void clinux_trim_own_arena(void) {
     // The threshold belongs to the whole process.
     static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;

@@ -79,6 +79,8 @@ void clinux_unmap_large_blocks(void);
 /// Makes malloc keep freed memory for reuse instead of unmapping it and faulting it in again. Call
 /// it before starting threads.
 void clinux_retain_free_memory(void);
+/// Keeps only blocks below this size, which must be at most 16 MiB.
+void clinux_retain_only_below(int size);
 /// Returns the memory kept that way to the system. Of the free space at the top of each thread's
 /// arena, only the caller's is returned.
 void clinux_release_free_memory(void);

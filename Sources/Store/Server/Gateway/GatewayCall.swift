@@ -17,7 +17,7 @@ final class GatewayCall {
 
     private static let maxUnsentBytes = 256 << 10
     /// How many times its size a response takes on its way to JSON.
-    private static let expansion = 5
+    static let expansion = 5
 
     init(
         _ route: GatewayRoute,

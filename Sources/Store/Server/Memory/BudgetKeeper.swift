@@ -1,3 +1,4 @@
+import CLinux
 import GRPC
 import Keyspace
 import Logging
@@ -24,6 +25,7 @@ final class BudgetKeeper {
         guard !loop.isStopped else { return }
         let new = MemoryBudget(share: share.bytes)
         if new != budget {
+            clinux_retain_only_below(Int32(new.largestKeptBuffer))
             loop.logger.info(
                 "set the memory budget",
                 metadata: ["share-bytes": "\(share.bytes)", "members": "\(share.members)"]

@@ -12,6 +12,8 @@ package struct MemoryBudget: Equatable, Sendable {
     package let largestResponse: Int
     /// The records of one response or watch event that are held before they are encoded.
     package let heldBytes: Int
+    /// Larger buffers go back to the system when they are freed, and are not kept for reuse.
+    let largestKeptBuffer: Int
 
     /// - Parameter share: The member's memory in bytes.
     package init(share: Int = .max) {
@@ -19,7 +21,8 @@ package struct MemoryBudget: Equatable, Sendable {
         waitingBytes = min(max(share / 16, 4 << 20), 256 << 20)
         responseBytes = min(max(share / 4, 16 << 20), 256 << 20)
         watchBytes = min(max(share / 8, 8 << 20), 256 << 20)
-        largestResponse = max(share / 3 * 2, 16 << 20)
+        largestResponse = min(max(share / 3 * 2, 16 << 20), 2 << 30)
         heldBytes = min(max(share / 4, 16 << 20), 1 << 30)
+        largestKeptBuffer = min(max(share / 256, 256 << 10), 16 << 20)
     }
 }

@@ -26,6 +26,10 @@ final class RangeReadCall {
     /// Keeps other reads from taking the room for this response while it is built.
     private var reservation: ResponseBudget.Charge?
 
+    private var expansion: Int {
+        call.metadata["grpcgateway-accept"] == nil ? 1 : GatewayCall.expansion
+    }
+
     private var hasRoom: Bool { calls.largeResponses.budget.hasRoom(besides: reservation) }
 
     init(
@@ -85,7 +89,8 @@ final class RangeReadCall {
             let encoder = RangeEncoder(
                 records,
                 header: transaction?.rangeHeader ?? calls.bareHeader,
-                mostBytes: calls.largeResponses.budget.largest - 2 * (transaction?.size ?? 0)
+                mostBytes: calls.largeResponses.budget.largest / expansion - 2
+                    * (transaction?.size ?? 0)
             )
             // A read that will wait holds its first records meanwhile, so it takes few.
             let isUnhindered = self.threads.isIdle && hasRoom
@@ -124,7 +129,8 @@ final class RangeReadCall {
         let responses = calls.largeResponses
         let hadRoom = hasRoom
         reservation = nil
-        let room = responses.budget.reserve(encoder.estimatedSize + (transaction?.size ?? 0))
+        let size = encoder.estimatedSize + (transaction?.size ?? 0)
+        let room = responses.budget.reserve(size * expansion)
         reservation = room
         if hadRoom, responses.budget.fits(room) { return true }
         if hadRoom, responses.mayAwaitFit {
