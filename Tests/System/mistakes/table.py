@@ -32,6 +32,8 @@ RSA_CIPHERS = flags("cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "tls-
 CANNOT_SIGN = jwt("pub-key=$FILES/jwt.pub")
 SHORT_TOKENS = jwt("priv-key=$FILES/jwt.key,ttl=5ms")
 METRICS_PORT = flags("listen-metrics-urls=http://127.0.0.1:23000")
+# Otherwise the operator sets that flag too.
+NO_METRICS_PORT: Fields = PLAIN | {"settings.separateMetricsPort": False}
 UNKNOWN_FLAG = flags("no-such-flag=1")
 SHORT_ELECTIONS: Fields = {"settings.electionTimeout": "50ms", "settings.heartbeatInterval": "10ms"}
 
@@ -50,7 +52,7 @@ ROWS = (
     # No member has ever had a right configuration.
     Row("first-rsa-ciphers", TLS, RSA_CIPHERS, harms=BOTH, first=True),
     Row("first-jwt-cannot-sign", AUTH, CANNOT_SIGN, harms=BOTH, first=True),
-    Row("first-metrics-port", PLAIN, METRICS_PORT, harms=THREE, first=True),
+    Row("first-metrics-port", NO_METRICS_PORT, METRICS_PORT, harms=THREE, first=True),
     Row("first-unknown-flag", PLAIN, UNKNOWN_FLAG, harms=BOTH, first=True),
     # Upstream etcd.
     Row("etcd-rsa-ciphers", ETCD | TLS, RSA_CIPHERS, harms=BOTH),
