@@ -157,6 +157,7 @@ import Testing
         try withDisk(subject) { disk, root in
             let lock = try disk.lock("\(root)/lock")
             #expect(kind { _ = try disk.lock("\(root)/lock") } == .locked)
+            #expect(kind { _ = try disk.lockToRead("\(root)/lock") } == .locked)
             lock.release()
             let again = try disk.lock("\(root)/lock")
             again.release()

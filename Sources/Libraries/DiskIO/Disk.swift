@@ -42,6 +42,9 @@ package protocol Disk: Sendable {
     /// waiting if the lock is taken. The lock is held until it is released or the process exits.
     func lock(_ path: String) throws(DiskError) -> any DiskLock
 
+    /// Like `lock`, for an existing file that may be read-only. Other readers may share the lock.
+    func lockToRead(_ path: String) throws(DiskError) -> any DiskLock
+
     /// Follows a file or directory through renames. Until the result is released, it keeps its
     /// space, and its file system cannot be unmounted.
     func track(_ path: String) throws(DiskError) -> any TrackedFile

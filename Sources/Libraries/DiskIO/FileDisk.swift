@@ -121,7 +121,13 @@ package struct FileDisk: Disk {
             try descriptor(path, O_RDWR | O_CREAT, 0o600, "open the lock file"),
             path: path
         )
-        try file.lockExclusively()
+        try file.lock(isShared: false)
+        return file
+    }
+
+    package func lockToRead(_ path: String) throws(DiskError) -> any DiskLock {
+        let file = FileHandle(try descriptor(path, O_RDONLY, 0, "open"), path: path)
+        try file.lock(isShared: true)
         return file
     }
 

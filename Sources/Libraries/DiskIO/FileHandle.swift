@@ -133,8 +133,9 @@ final class FileHandle: DiskFile, DiskLock, TrackedFile {
     }
 
     /// Throws `.locked` without waiting if another open file description holds the lock.
-    func lockExclusively() throws(DiskError) {
-        while flock(descriptor.load(ordering: .relaxed), LOCK_EX | LOCK_NB) != 0 {
+    func lock(isShared: Bool) throws(DiskError) {
+        let mode = isShared ? LOCK_SH : LOCK_EX
+        while flock(descriptor.load(ordering: .relaxed), mode | LOCK_NB) != 0 {
             if errno == EWOULDBLOCK {
                 throw DiskError(.locked, "lock", path, reason: "another process holds the lock")
             }

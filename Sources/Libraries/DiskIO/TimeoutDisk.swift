@@ -118,6 +118,12 @@ package struct TimeoutDisk: Disk {
         }
     }
 
+    package func lockToRead(_ path: String) throws(DiskError) -> any DiskLock {
+        try run(on: locate(path, true), "lock", path) { () throws(DiskError) in
+            try base.lockToRead(path)
+        }
+    }
+
     package func track(_ path: String) throws(DiskError) -> any TrackedFile {
         let mount = locate(path, true)
         let file = try run(on: mount, "open", path) { () throws(DiskError) in try base.track(path) }

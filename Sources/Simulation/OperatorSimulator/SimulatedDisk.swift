@@ -162,6 +162,8 @@ final class SimulatedDisk: Disk, @unchecked Sendable {  // because one thread dr
         return try reach("lock", path) { () throws(DiskError) in try world.disk.lock(path) }
     }
 
+    func lockToRead(_ path: String) throws(DiskError) -> any DiskLock { try lock(path) }
+
     func track(_ path: String) throws(DiskError) -> any TrackedFile {
         try reach("open", path) { () throws(DiskError) -> any TrackedFile in
             if world.isHidden(path) {

@@ -158,6 +158,9 @@ package final class MemoryDisk: Disk {
         return MemoryLock(self, node)
     }
 
+    /// Readers exclude each other here, which no caller relies on.
+    package func lockToRead(_ path: String) throws(DiskError) -> any DiskLock { try lock(path) }
+
     package func track(_ path: String) throws(DiskError) -> any TrackedFile {
         let found = try access("open", path) { tree throws(DiskError) in tree.find(path) }
         guard let found else { throw DiskError(.notFound, "open", path, reason: "no such file") }

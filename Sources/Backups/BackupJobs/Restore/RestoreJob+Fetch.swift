@@ -108,7 +108,7 @@ extension RestoreJob {
         to path: String
     ) async throws(OperatorError) -> Bool {
         place.tell("copying \(data)")
-        let claim = try DataClaim(data: data, on: cluster.disk)
+        let claim = try DataClaim(data: data, on: cluster.disk, toRead: true)
         defer { claim.release() }
         let work = place.path + "/work"
         defer { try? cluster.disk.removeAll(work + "/data") }

@@ -42,7 +42,7 @@ enum RestoreSource {
         guard try isDirectory(data + "/member/wal") else {
             throw OperatorError(
                 .state,
-                "cannot restore from: not a member data directory, because it has no member/wal",
+                "not a member data directory, because it has no member/wal",
                 at: data,
                 remedy: try isDirectory(data + "/member")
                     ? "copy the WAL there if etcd had a --wal-dir, or if it is lost, name the file "

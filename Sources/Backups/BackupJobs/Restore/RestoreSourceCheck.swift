@@ -84,7 +84,7 @@ package enum RestoreSourceCheck {
     {
         let disk = FileDisk()
         guard case .data(let data) = try RestoreSource(path: path, on: disk) else { return nil }
-        try DataClaim(data: data, on: disk).release()
+        try DataClaim(data: data, on: disk, toRead: true).release()
         let database = try onDisk { () throws(DiskError) in
             try disk.status(data + "/member/snap/db")
         }
@@ -96,7 +96,7 @@ package enum RestoreSourceCheck {
         -> String
     {
         let (disk, copy, snapshot) = (FileDisk(), scratch + "/data", scratch + "/salvaged.db")
-        let claim = try DataClaim(data: data, on: disk)
+        let claim = try DataClaim(data: data, on: disk, toRead: true)
         defer { claim.release() }
         do throws(DiskError) {
             let needed = 3 * (try disk.size(of: data))
@@ -110,7 +110,7 @@ package enum RestoreSourceCheck {
         } catch {
             // The user does not know the copy, which is about to go.
             let what = error.what.replacing(copy, with: data)
-            throw OperatorError(error.code, "cannot restore from \(data): \(what)")
+            throw OperatorError(error.code, "cannot use \(data): \(what)")
         }
         try onDisk { () throws(DiskError) in try disk.removeAll(copy) }
         return snapshot

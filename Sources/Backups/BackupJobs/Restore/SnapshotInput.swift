@@ -54,7 +54,7 @@ struct SnapshotInput {
 
     static func failure(_ error: StoreError, _ name: String) -> OperatorError {
         let code: OperatorError.Code = error.kind == .damaged ? .damaged : .state
-        var failure = OperatorError(code, "cannot restore from \(name): \(error)")
+        var failure = OperatorError(code, "cannot use \(name): \(error)")
         if error.kind == .full { failure.lacksSpace = true }
         return failure.caused(by: error.cause)
     }

@@ -392,12 +392,14 @@ package struct MemberDirectory: Sendable {
 package struct DataClaim: Sendable {
     private let locks: [any DiskLock]
 
-    package init(data: String, on disk: any Disk) throws(OperatorError) {
+    /// - Parameter toRead: Keeps only writers out, so the directory may be read-only.
+    package init(data: String, on disk: any Disk, toRead: Bool = false) throws(OperatorError) {
         var locks: [any DiskLock] = []
         do throws(DiskError) {
             for name in ["member/lock", "member/snap/db"] {
                 let path = "\(data)/\(name)"
-                if try disk.status(path) != nil { locks.append(try disk.lock(path)) }
+                guard try disk.status(path) != nil else { continue }
+                locks.append(try toRead ? disk.lockToRead(path) : disk.lock(path))
             }
         } catch {
             for lock in locks { lock.release() }
