@@ -139,7 +139,7 @@ import Testing
         ("listen-peer-urls: http://node:1", ":1: listen-peer-urls: expected IP"),
         ("peer-transport-security:\n  auto-tls: 7", ":2: peer-transport-security.auto-tls: "),
         ("name: {a: b}", ":1: name: unexpected list or mapping"),
-        ("discovery-srv: example.com", ":1: discovery-srv: flag --discovery-srv"),
+        ("proxy: readonly", ":1: proxy: flag --proxy"),
         ("name: a\nname: b", ":2:1: "),
     ])
     func `a config file error gives the file, line and key`(yaml: String, text: String) {

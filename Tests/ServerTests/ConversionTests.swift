@@ -220,6 +220,29 @@ extension RunningMembers {
             }
         }
 
+        @Test(arguments: EtcdTools.all)
+        func `etcd exits on a directory of etcd-member, which starts with etcd's flags afterwards`(
+            tools: EtcdTools
+        ) async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                let flags = ["--discovery-srv=example.invalid", "--enable-pprof"]
+                let first = await #expect(throws: Fatal.self) {
+                    try await cluster.start(0, extra: flags)
+                }
+                #expect(first?.what.contains("--discovery-srv") == true)
+                try await cluster.start(0)
+                _ = try await cluster.leader()
+                _ = try await cluster.client(0).put(PutRequest("k", "v"))
+                await cluster.kill(0)
+                let member = await cluster.dataDirectory(0) + "/member"
+                let before = try disk.list(member)
+                #expect(try await spawn(tools, cluster).wait() != 0)
+                #expect(try disk.list(member) == before)
+                try await cluster.start(0, extra: flags)
+                #expect(try await value(of: "k", cluster) == ["v"])
+            }
+        }
+
         /// With a snapshot count of 1 the key is in the `.snap` file, otherwise only in the WAL.
         @Test(arguments: EtcdTools.all.prefix(1), [1, 1_000])
         func `conversion refuses v2 keys and leaves etcd's directory unchanged`(

@@ -172,6 +172,7 @@ struct Restore {
                 if isCompared, form == .lmdb {
                     try VerifiedMarker(in: target.work + "/member", on: call.disk).write()
                 }
+                if form == .lmdb { try EtcdGuard.write(in: target.work + "/member", on: call.disk) }
                 try target.finish(form.folder, on: call.disk)
             }
             report(summary, target, seconds: Double((NIODeadline.now() - began).nanoseconds) / 1e9)

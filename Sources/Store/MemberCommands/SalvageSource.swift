@@ -18,7 +18,7 @@ struct SalvageSource {
     init(_ directory: DataDirectory, _ call: Command.Call) throws(Fatal) {
         let (disk, member) = (call.disk, directory.member)
         let isEtcd = try onDisk { () throws(DiskError) -> Bool in
-            // A conversion leaves a file in place of this directory.
+            // etcd-member has a file in place of this directory.
             try disk.status(member + "/snap")?.isDirectory == true
         }
         let database = member + (isEtcd ? "/snap/db" : "/store/data.mdb")

@@ -103,7 +103,7 @@ package struct MemberTools: RecoveryTools {
         of data: String,
         export: (after: Int64, path: String)?
     ) async throws(OperatorError) -> DatabaseEnd {
-        // A conversion to the embedded engine leaves a file in place of this directory.
+        // The embedded engine has a file in place of this directory.
         let snap = try onDisk { () throws(DiskError) in try disk.status(data + "/member/snap") }
         let database = snap?.isDirectory == true ? data + "/member/snap/db" : data
         var arguments = ["tail", database, "--write-out=json"]

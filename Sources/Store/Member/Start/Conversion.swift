@@ -12,8 +12,7 @@ import Storage
 ///     5. remove .touch
 ///
 /// etcd tests its data directory by writing the file `.touch`. Without step 2 it would bootstrap an
-/// empty member after a crash between the renames. Afterwards it fails on `member/snap`, which is
-/// then a file.
+/// empty member after a crash between the renames. Afterwards `EtcdGuard` stops it.
 package struct Conversion {
     package struct Plan: Sendable {
         package let databaseBytes: Int64
@@ -24,6 +23,8 @@ package struct Conversion {
     private let walDirectory: String?
     private let disk: any Disk
     private let opener: StoreDirectories.Opener
+    /// No member will start from the result, so its membership may be stale.
+    package var isForSalvage = false
 
     /// Where etcd's `member` directory is kept.
     package var original: String { directory + "/member.etcd" }
@@ -113,6 +114,7 @@ package struct Conversion {
             snap: member + "/snap",
             wal: wal,
             maxLearners: maxLearners,
+            needsMembership: !isForSalvage,
             on: disk
         )
         let segments = try converting { () throws(DiskError) -> [String] in
@@ -124,15 +126,9 @@ package struct Conversion {
         try converting { () throws(DiskError) in
             try copy(segments, to: work + (walDirectory == nil ? "/wal" : "/wal.etcd"))
             try WALDirectoryRecord.write(walDirectory, in: work, on: disk)
-            try disk.replace(work + "/snap", with: Array(Self.notice.utf8))
+            try EtcdGuard.write(in: work, on: disk)
         }
     }
-
-    private static let notice = """
-        etcd-member converted this directory. This file keeps etcd from starting on it.
-        etcd's files as of the conversion are in ../member.etcd; they lack all later writes.
-
-        """
 
     /// LMDB rounds large values up to whole pages, which can double them. The member also needs
     /// room for its next WAL segment.

@@ -23,10 +23,13 @@ struct EtcdData {
     /// As of `applied`.
     let membership: Membership
 
+    /// - Parameter needsMembership: False accepts the database's records in place of a damaged
+    ///   `.snap` file, which holds no keys.
     init(
         snap: String,
         wal: String,
         maxLearners: Int,
+        needsMembership: Bool,
         on disk: any Disk
     ) throws(ConversionError) {
         let contents: WAL.Contents
@@ -55,12 +58,16 @@ struct EtcdData {
         if index > contents.hardState.commit, found.term > loggedTerm {
             throw .start(.logTooShort(last: contents.hardState.commit, applied: index))
         }
-        let recorded = try found.membership(unless: Self.snapFile(marker, in: snap), on: disk)
-        var members =
-            if let recorded { recorded } else {
-                try Self.membership(at: marker, in: snap, on: disk)
-            }
-        let replayed = recorded == nil ? index : .zero
+        var members: Membership
+        var replayed = index
+        do throws(ConversionError) {
+            members = try Self.membership(at: marker, in: snap, on: disk)
+        } catch {
+            guard case .badSnapFile(let path, _) = error else { throw error }
+            let isMissing = try !disk.has(path)
+            guard !needsMembership || isMissing && found.startsWithoutSnapFile else { throw error }
+            (members, replayed) = (try found.membership(), .zero)
+        }
         for entry in contents.entries {
             if entry.kind == .normal {
                 let command = EntryCommand(decoding: entry.data)
@@ -141,16 +148,15 @@ private struct Database {
     /// The rows of the buckets that hold the membership.
     private var rows: [Bucket: [(key: [UInt8], value: [UInt8])]] = [:]
 
-    /// The member records, if etcd 3.7 or later wrote them and the `.snap` file is missing.
-    func membership(
-        unless snapFile: String?,
-        on disk: any Disk
-    ) throws(ConversionError) -> Membership? {
-        guard let snapFile, try !disk.has(snapFile),
-            let record = rows[.meta]?.first(where: { $0.key == MetaKey.storageVersion }),
-            let version = ServerVersion(String(decoding: record.value, as: UTF8.self)),
-            version >= ServerVersion(major: 3, minor: 7)
-        else { return nil }
+    /// Whether etcd 3.7 or later wrote it.
+    var startsWithoutSnapFile: Bool {
+        guard let record = rows[.meta]?.first(where: { $0.key == MetaKey.storageVersion }),
+            let version = ServerVersion(String(decoding: record.value, as: UTF8.self))
+        else { return false }
+        return version >= ServerVersion(major: 3, minor: 7)
+    }
+
+    func membership() throws(ConversionError) -> Membership {
         do throws(StartError) {
             return try Membership(rows: { rows[$0] ?? [] })
         } catch {

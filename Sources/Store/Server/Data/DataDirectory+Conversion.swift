@@ -49,10 +49,11 @@ extension DataDirectory {
             try disk.status(path + "/member/snap/db")?.size ?? 0
         }
         let mapSize = max(Quota.mapSize(configured: 0), Int(clamping: size) * 4)
-        let conversion = Conversion(dataDirectory: path, walDirectory: nil, on: disk) {
+        var conversion = Conversion(dataDirectory: path, walDirectory: nil, on: disk) {
             directory throws(BackendError) in
             try LMDBBackend(directory: directory, mapSize: mapSize)
         }
+        conversion.isForSalvage = true
         do throws(ConversionError) {
             // No limit of learners can refuse a change that etcd has accepted.
             _ = try conversion.run(maxLearners: .max, version: AnnouncedVersion.newest) { _ in }

@@ -8,6 +8,7 @@ package import Storage
 ///     <data-dir>/member/wal/        the write-ahead log, etcd's format (or see `WALDirectory`)
 ///     <data-dir>/member/store/      the keyspace, LMDB (`Member.StoreDirectories`)
 ///     <data-dir>/member/snapshot/   snapshots in transit; emptied at startup
+///     <data-dir>/member/snap        a file that keeps etcd from starting (`Member.EtcdGuard`)
 ///     <data-dir>/member/logins      digests of simple tokens, between a stop and the next start
 ///     <data-dir>/member/verified    between a restore and the first start (`VerifiedMarker`)
 ///     <data-dir>/member.etcd/       etcd's files from before a conversion (`Member.Conversion`)
@@ -152,6 +153,7 @@ package struct DataDirectory: Sendable {
     package func stamp(_ identity: Identity) throws(Fatal) {
         let file = path + "/identity.json"
         do throws(DiskError) {
+            try EtcdGuard.write(in: member, on: disk)
             if try disk.status(file) != nil {
                 let bytes = try disk.read(file, maxSize: 64 << 10)
                 let json = String(decoding: bytes, as: UTF8.self)

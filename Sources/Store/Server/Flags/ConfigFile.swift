@@ -49,10 +49,6 @@ struct ConfigFile {
         return Set(nested).union(["config-file", "help", "version"])
     }()
 
-    /// Unsupported switches that etcd's sample file turns on. A member serves v3 clients
-    /// without them, so in a file they only cause a warning.
-    private static let tolerated: Set<String> = ["enable-v2", "enable-pprof"]
-
     init(path: String, table: [Flag]) throws(Fatal) {
         self.path = path
         self.table = table
@@ -129,7 +125,8 @@ struct ConfigFile {
             )
         }
         guard !value.isEmpty else { return }
-        if case .refused(_, let because) = flag.effect, Self.tolerated.contains(flag.name) {
+        // etcd's sample file turns this on, and a member serves v3 clients without it.
+        if case .refused(_, let because) = flag.effect, flag.name == "enable-v2" {
             if FlagValue.boolean(value) == true {
                 warnings.append("\(place): ignored: \(because)")
                 return

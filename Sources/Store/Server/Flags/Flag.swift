@@ -18,6 +18,8 @@ package struct Flag: Sendable {
         case supported
         /// Accepted so that existing manifests work, but ignored.
         case none
+        /// Not implemented, but a member serves without it, so turning it on gets a warning.
+        case lacking(because: String)
         /// Not implemented, so values other than these and the default are rejected.
         case refused(unless: [String], because: String)
     }

@@ -162,6 +162,10 @@ package struct FlagParser {
             switch flag.effect {
             case .supported: break
             case .none: warnings.append("flag --\(name) has no effect in etcd-member")
+            case .lacking(let because):
+                if value != flag.fallback && !isSameBoolean(value, flag) {
+                    warnings.append("flag --\(name) is ignored: \(because)")
+                }
             case .refused(let harmless, let because):
                 if value != flag.fallback && !harmless.contains(value)
                     && !isSameBoolean(value, flag)

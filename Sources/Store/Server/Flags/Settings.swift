@@ -49,6 +49,8 @@ package struct Settings: Sendable {
     package var compactHashCheck: Bool
     package var compactHashCheckNanoseconds: Int64
     package var strictReconfigCheck: Bool
+    /// A flag that asks for discovery, without which the member cannot know its first peers.
+    var discoveryFlag: String?
     package var maxLearners: Int
     /// Whether gRPC calls are timed.
     var hasExtensiveMetrics: Bool
@@ -133,6 +135,7 @@ extension Settings {
         compactHashCheck = gates.isOn("CompactHashCheck")
         compactHashCheckNanoseconds = try flags.nanoseconds(ofBothNames: "compact-hash-check-time")
         strictReconfigCheck = flags.isOn("strict-reconfig-check")
+        discoveryFlag = FlagTable.discovery.first { flags.nonEmpty($0.name) != nil }?.name
         maxLearners = try flags.count(ofBothNames: "max-learners")
         hasExtensiveMetrics = flags.value("metrics") == "extensive"
         slowRequestNanoseconds = try flags.threshold("warning-unary-request-duration")

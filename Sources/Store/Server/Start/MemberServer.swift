@@ -106,6 +106,13 @@ package final class MemberServer: Sendable {
         } else {
             try directory.refuseMissingWAL()
         }
+        if let flag = settings.discoveryFlag {
+            throw Fatal(
+                .configuration,
+                "flag --\(flag) asks for discovery, which etcd-member does not support",
+                remedy: "start a new member with --initial-cluster instead"
+            )
+        }
         let first = BootstrapPlanner(
             settings: settings,
             unstartedLog: unstartedLog,

@@ -106,7 +106,7 @@ extension Survivor {
         )
     }
 
-    /// A real etcd makes the directory `snap` at its first start; a conversion leaves a file.
+    /// A real etcd makes the directory `snap` at its first start; `etcd-member` makes a file.
     private static func engine(
         _ member: String,
         on disk: any Disk
