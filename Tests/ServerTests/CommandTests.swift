@@ -370,12 +370,22 @@ extension RunningMembers {
                 try await etcd.control(["compact", "20"])
                 try await etcd.control(["snapshot", "save", path("saved.db")])
             }
+            let json = try await RealEtcd.control([
+                "snapshot", "status", path("saved.db"), "-w", "json",
+            ])
+            let found = try #require(json.output.firstMatch(of: #/"totalKey":([0-9]+)/#))
+            let rows = try #require(Int(found.1))
             for format in ["simple", "table", "json", "fields"] {
                 let theirs = try await RealEtcd.control([
                     "snapshot", "status", path("saved.db"), "-w", format,
                 ])
                 let ours = try await run("snapshot", "status", "saved.db", "-w", format)
-                #expect(ours.output == theirs.output, "\(format)")
+                // Before 3.7, etcd counts the rows of all buckets. Six keys are left.
+                let counted = theirs.output.replacing(" \(rows) |", with: "  6 |")
+                    .replacing(#/(, |"totalKey":|"Keys" : )([0-9]+)(?=[,\n])/#) { match in
+                        Int(match.2) == rows ? "\(match.1)6" : String(match.0)
+                    }
+                #expect(ours.output == counted, "\(format)")
             }
             let restored = try await run("snapshot", "restore", "saved.db", "--data-dir", "d")
             #expect(restored.status == 0)

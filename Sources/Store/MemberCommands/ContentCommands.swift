@@ -26,14 +26,12 @@ enum ContentCommands {
         ]
     ) { call throws(Fatal) in
         let key = call.flags.operands[1]
-        var request = RangeRequest()
-        request.key = Data(key.utf8)
-        let keyspace = try keyspace(in: call.operand, call)
         if call.flags.isOn("creations") {
+            let keyspace = try keyspace(in: call.operand, call)
             try printCreations(of: SortedKeys(of: keyspace, beginningWith: key))
             return .stopped
         }
-        guard !key.isEmpty, let found = try read(request, keyspace).kvs.first else {
+        guard !key.isEmpty, let found = try newest(Array(key.utf8), call) else {
             throw Fatal(
                 .failure,
                 "\(MemberWords.missingKey) \(key)",
@@ -69,6 +67,15 @@ enum ContentCommands {
             try print(Array(difference.text(call.format).utf8))
         }
         return .stopped
+    }
+
+    /// Needs no index, because the rows are in the order of their revisions.
+    private static func newest(_ key: [UInt8], _ call: Command.Call) throws(Fatal) -> Record? {
+        var found: Record?
+        try SnapshotCommands.forEachRecord(in: call) { row, record in
+            if record.key.elementsEqual(key) { found = row.isTombstone ? nil : record }
+        }
+        return found
     }
 
     private static func printCreations(of all: SortedKeys) throws(Fatal) {

@@ -20,7 +20,9 @@ enum SnapshotCommands {
     ) { call throws(Fatal) in
         let file = try call.open(call.operand)
         defer { file.close() }
-        let status = try damaged { () throws(SnapshotError) in try SnapshotStatus(of: file) }
+        let status = try damaged { () throws(SnapshotError) in
+            try SnapshotStatus(of: file, countsKeys: true)
+        }
         var values = status.row.values
         // Everything else stays as etcdutl prints it.
         if status.isAuthEnabled, call.format == .json {
@@ -147,6 +149,30 @@ enum SnapshotCommands {
         try damaged { () throws(SnapshotError) in try SnapshotView(of: file) }
     }
 
+    /// Visits every version of every key in the call's file, oldest first.
+    static func forEachRecord(in call: Command.Call, _ body: (RecordKey, Record) -> Void)
+        throws(Fatal)
+    {
+        let file = try call.open(call.operand)
+        defer { file.close() }
+        try SnapshotAtCommand.refuseDamaged(file)
+        let rows = try view(of: file)
+        var damage: String?
+        do throws(BackendError) {
+            try rows.scan(.key, from: []) { key, value in
+                guard let row = RecordKey(key), let record = Record([UInt8](copying: value)) else {
+                    damage = "a row of \(file.path) is damaged"
+                    return false
+                }
+                body(row, record)
+                return true
+            }
+        } catch {
+            damage = "\(error)"
+        }
+        if let damage { throw Fatal(.corruption, damage, remedy: "use another snapshot file") }
+    }
+
     /// Converts a snapshot error into a `Fatal`.
     static func damaged<Result>(
         _ body: () throws(SnapshotError) -> Result
@@ -170,7 +196,7 @@ extension SnapshotStatus {
         var values: [OutputRow.Value] = [
             .init("hash", "hash", field: "Hash", Int64(hash), shown: String(hash, radix: 16)),
             .init("revision", "revision", field: "Revision", revision),
-            .init("total keys", "totalKey", field: "Keys", Int64(rowCount)),
+            .init("total keys", "totalKey", field: "Keys", Int64(keyCount ?? rowCount)),
             .init("total size", "totalSize", field: "Size", size, shown: ByteText.readable(size)),
         ]
         if !storageVersion.isEmpty {

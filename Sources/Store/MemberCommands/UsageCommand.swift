@@ -1,6 +1,5 @@
 import FoundationEssentials
 import Keyspace
-import Member
 import Server
 
 /// `snapshot usage`: which prefixes fill a database.
@@ -16,41 +15,25 @@ enum UsageCommand {
             """,
         flags: [
             Flag("prefix", .text, "", "Count only keys with this prefix."),
-            Flag("depth", .unsigned, "2", "How many parts between slashes make a prefix."),
+            Flag(
+                "depth",
+                .unsigned,
+                "2",
+                "How many parts between slashes make a prefix. Unless it is given, Kubernetes' "
+                    + "keys are grouped by resource and namespace."
+            ),
             Flag("recent", .unsigned, "10000", "How many of the last revisions count as recent."),
             Command.writeOut,
         ],
         examples: ["etcd-member snapshot usage backup.db --prefix /registry/ --depth 3"]
     ) { call throws(Fatal) in
-        let file = try call.open(call.operand)
-        try SnapshotAtCommand.refuseDamaged(file)
-        let view = try SnapshotCommands.view(of: file)
         var counter = UsageCounter(
             prefix: Array(call.flags.value("prefix").utf8),
-            depth: Int(call.flags.value("depth")) ?? .max
+            depth: call.flags.isGiven("depth") ? Int(call.flags.value("depth")) ?? .max : nil,
+            recent: Int64(call.flags.value("recent")) ?? .max
         )
-        var isReadable = true
-        do throws(BackendError) {
-            try view.scan(.key, from: []) { key, value in
-                guard let row = RecordKey(key), let record = Record([UInt8](copying: value)) else {
-                    isReadable = false
-                    return false
-                }
-                counter.add(record, at: row)
-                return true
-            }
-        } catch {
-            throw Fatal(.failure, "\(error)", remedy: "use another snapshot file")
-        }
-        guard isReadable else {
-            throw Fatal(
-                .failure,
-                "a row of the file is damaged",
-                remedy: "use another snapshot file"
-            )
-        }
-        let recent = Int64(call.flags.value("recent")) ?? .max
-        for (prefix, totals) in counter.results(recent: recent) {
+        try SnapshotCommands.forEachRecord(in: call) { counter.add($1, at: $0) }
+        for (prefix, totals) in counter.results {
             try ContentCommands.print(Array(totals.line(for: prefix, call.format).utf8))
         }
         return .stopped
@@ -81,17 +64,22 @@ private struct UsageCounter {
     }
 
     private let prefix: [UInt8]
-    private let depth: Int
+    private let depth: Int?
+    private let recent: Int64
     private var totals: [(prefix: [UInt8], totals: Totals)] = []
     private var positions: [[UInt8]: Int] = [:]
     /// The size of each key that exists so far, with its value.
     private var sizes: [[UInt8]: Int64] = [:]
+    /// The recent writes, after some that no longer are.
     private var writes: [(revision: Int64, position: Int)] = []
     private var revision: Int64 = 0
 
-    init(prefix: [UInt8], depth: Int) {
-        self.prefix = prefix
-        self.depth = depth
+    /// The prefixes of kube-apiserver and OpenShift.
+    private static let registries: [[UInt8]] = ["/registry/", "/kubernetes.io/", "/openshift.io/"]
+        .map { (prefix: String) in Array(prefix.utf8) }
+
+    init(prefix: [UInt8], depth: Int?, recent: Int64) {
+        (self.prefix, self.depth, self.recent) = (prefix, depth, recent)
     }
 
     mutating func add(_ record: Record, at row: RecordKey) {
@@ -112,10 +100,14 @@ private struct UsageCounter {
         totals[position].totals.liveBytes += (row.isTombstone ? 0 : size) - (replaced ?? 0)
         totals[position].totals.historyBytes += (row.isTombstone ? size : 0) + (replaced ?? 0)
         writes.append((revision, position))
+        let half = writes.count / 2
+        if revision - writes[half].revision >= recent { writes.removeFirst(half) }
     }
 
     /// The key up to its slash number `depth`, or its last. A leading slash does not count.
     private func group(of key: [UInt8]) -> [UInt8] {
+        // An object's key ends with its name, after its group, resource and namespace.
+        let depth = depth ?? (Self.registries.contains { key.starts(with: $0) } ? 4 : 2)
         let slash = UInt8(ascii: "/")
         var (end, parts) = (key.first == slash ? 1 : 0, 0)
         for index in key.indices.dropFirst() where key[index] == slash && parts < depth {
@@ -124,7 +116,7 @@ private struct UsageCounter {
         return Array(key[..<end])
     }
 
-    func results(recent: Int64) -> [(prefix: [UInt8], totals: Totals)] {
+    var results: [(prefix: [UInt8], totals: Totals)] {
         var results = totals
         for write in writes.reversed().prefix(while: { revision - $0.revision < recent }) {
             results[write.position].totals.recentWrites += 1

@@ -4,7 +4,7 @@ package import Controller
 package import DiskIO
 import ProcessesAndFiles
 
-/// A cluster's current or past data, for commands that inspect it.
+/// A cluster's current or past data, or a file, for commands that inspect it.
 package enum ClusterSnapshot {
     package enum Moment: Hashable, Sendable {
         case now
@@ -17,12 +17,14 @@ package enum ClusterSnapshot {
 
     case past(PastSnapshot)
     case present(PresentSnapshot)
+    case file(FileSnapshot)
 
     /// The name for messages.
     package var name: String {
         switch self {
         case .past(let past): past.name
         case .present: "the current data"
+        case .file(let file): file.path
         }
     }
 
@@ -33,6 +35,36 @@ package enum ClusterSnapshot {
         switch self {
         case .past(let past): try await past.write(to: path, tell: tell)
         case .present(let present): _ = try await present.write(to: path, tell: tell)
+        case .file(let file): try await file.write(to: path, verifies: true, tell: tell)
+        }
+    }
+
+    /// Writes the snapshots into `folder`, and runs a tool that verifies them as it reads. Its
+    /// errors name the snapshots, because the user knows no file in that folder.
+    private static func inspect(
+        _ snapshots: [ClusterSnapshot],
+        in folder: String,
+        tell: (String) -> Void,
+        with tool: (SnapshotReader, _ paths: [String]) async throws(OperatorError) -> any DiskFile
+    ) async throws(OperatorError) -> any DiskFile {
+        let paths = snapshots.indices.map { "\(folder)/\($0).db" }
+        for (snapshot, path) in zip(snapshots, paths) {
+            if case .file(let file) = snapshot {
+                try await file.write(to: path, verifies: false, tell: tell)
+            } else {
+                try await snapshot.write(to: path, tell: tell)
+            }
+        }
+        tell("reading the keys")
+        do throws(OperatorError) {
+            return try await tool(try SnapshotReader(memberBinary: nil), paths)
+        } catch {
+            var what = error.what
+            for (snapshot, path) in zip(snapshots, paths) {
+                what = what.replacing(path, with: snapshot.name)
+            }
+            let place = error.place.hasPrefix(folder) ? "" : error.place
+            throw OperatorError(error.code, what, at: place, remedy: error.remedy)
         }
     }
 
@@ -83,9 +115,10 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        let path = folder + "/past.db"
-        try await write(to: path, tell: tell)
-        return try await SnapshotReader(memberBinary: nil).value(of: key, in: path)
+        try await Self.inspect([self], in: folder, tell: tell) {
+            (reader, paths) async throws(OperatorError) in
+            try await reader.value(of: key, in: paths[0])
+        }
     }
 
     /// Returns a file with one `PrefixUsage` as JSON per line, the largest first.
@@ -96,10 +129,10 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        let path = folder + "/usage.db"
-        try await write(to: path, tell: tell)
-        tell("counting keys")
-        return try await SnapshotReader(memberBinary: nil).usage(of: path, options)
+        try await Self.inspect([self], in: folder, tell: tell) {
+            (reader, paths) async throws(OperatorError) in
+            try await reader.usage(of: paths[0], options)
+        }
     }
 
     /// Returns a file with one line for each key whose value differs in `other`.
@@ -110,10 +143,9 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        let (old, new) = (folder + "/old.db", folder + "/new.db")
-        try await write(to: old, tell: tell)
-        try await other.write(to: new, tell: tell)
-        return try await SnapshotReader(memberBinary: nil)
-            .difference(old, new, prefix: prefix, asJSON: asJSON)
+        try await Self.inspect([self, other], in: folder, tell: tell) {
+            (reader, paths) async throws(OperatorError) in
+            try await reader.difference(paths[0], paths[1], prefix: prefix, asJSON: asJSON)
+        }
     }
 }

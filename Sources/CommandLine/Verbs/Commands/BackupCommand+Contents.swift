@@ -86,6 +86,10 @@ struct BackupCat<Source: BackupSource>: AsyncParsableCommand {
             """
             Nothing is restored, and the cluster is not changed.
 
+            [local]
+            A snapshot file or a stopped etcd's data directory can stand for the cluster and the \
+            point in time, as in `backup cat snapshot.db KEY`.
+
             EXAMPLES
               # Print a value from the latest backup
               etcd-operator backup cat quickstart latest /registry/pods/default/web
@@ -100,11 +104,17 @@ struct BackupCat<Source: BackupSource>: AsyncParsableCommand {
     }
 
     @OptionGroup var source: Source
-    @Argument(help: momentOrNowHelp("point-in-time"), transform: pointArgument)
-    var moment: String
-    @Argument(help: "The key to read.") var key: String
+    @Argument(help: momentOrNowHelp("point-in-time")) var moment: String
+    @Argument(help: "The key to read.") var key: String?
 
-    func run() async throws { try await source.show(key, at: moment) }
+    func run() async throws {
+        let (first, kind) = (source.cluster, Source.kind)
+        guard let key else {
+            let file = try SnapshotArgument.file(first, on: kind, orMissing: "key")
+            return try await source.show(moment, at: file)
+        }
+        try await source.show(key, at: try SnapshotArgument.pointOrPath(moment, on: kind))
+    }
 }
 
 struct BackupDiff<Source: BackupSource>: AsyncParsableCommand {
@@ -114,6 +124,10 @@ struct BackupDiff<Source: BackupSource>: AsyncParsableCommand {
             "List the keys that differ between two points in time.",
             """
             Prints one line for each key that was added (+), removed (-) or changed (~).
+
+            [local]
+            A snapshot file or a stopped etcd's data directory can stand for either point. Two of \
+            them need no cluster, as in `backup diff old.db new.db`.
 
             EXAMPLES
               # Show what has changed since a point in time
@@ -129,20 +143,23 @@ struct BackupDiff<Source: BackupSource>: AsyncParsableCommand {
     }
 
     @OptionGroup var source: Source
-    @Argument(help: momentOrNowHelp("from"), transform: pointArgument)
-    var from: String
-    @Argument(
-        help: "The later point in time, in any form that <from> accepts.",
-        transform: pointArgument
-    )
-    var to: String
+    @Argument(help: momentOrNowHelp("from")) var from: String
+    @Argument(help: "The later point in time, in any form that <from> accepts.") var to: String?
     @Option(help: "Only compare keys with this prefix.") var prefix = ""
 
     @Option(name: [.customShort("o"), .customLong("output")], help: "Output format.")
     var format = DiffFormat.text
 
     func run() async throws {
-        try await source.compare(from, to, prefix: prefix, asJSON: format == .json)
+        let points: [String] =
+            if let to {
+                try [from, to].map { try SnapshotArgument.pointOrPath($0, on: Source.kind) }
+            } else {
+                try [source.cluster, from].map {
+                    try SnapshotArgument.file($0, on: Source.kind, orMissing: "to")
+                }
+            }
+        try await source.compare(points[0], points[1], prefix: prefix, asJSON: format == .json)
     }
 }
 

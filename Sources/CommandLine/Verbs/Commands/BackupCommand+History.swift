@@ -65,7 +65,9 @@ struct BackupServe<Source: BackupSource>: AsyncParsableCommand {
             change only this copy.
 
             [local]
-            It needs room in $TMPDIR for two copies of the database.
+            It needs room in $TMPDIR for two copies of the database. A snapshot file or a stopped \
+            etcd's data directory can stand for the cluster and the point in time, as in \
+            `backup serve snapshot.db`.
 
             [kubectl]
             The member runs in the work Pod, whose volume needs room for two copies of the \
@@ -82,11 +84,22 @@ struct BackupServe<Source: BackupSource>: AsyncParsableCommand {
     }
 
     @OptionGroup var source: Source
-    @Argument(help: momentOrNowHelp("point-in-time"), transform: pointArgument)
-    var moment: String
+    @Argument(help: momentOrNowHelp("point-in-time")) var moment: String?
     @Flag(help: .private) var attached = false
 
-    func run() async throws { try await source.serve(moment, isAttached: attached) }
+    func run() async throws {
+        let point: String =
+            if let moment {
+                try SnapshotArgument.pointOrPath(moment, on: Source.kind)
+            } else {
+                try SnapshotArgument.file(
+                    source.cluster,
+                    on: Source.kind,
+                    orMissing: "point-in-time"
+                )
+            }
+        try await source.serve(point, isAttached: attached)
+    }
 }
 
 /// How to reach the member of `backup serve`.

@@ -11,6 +11,9 @@ package protocol BackupSource: Backend {
     /// The hidden subcommands that the operator runs as jobs.
     static var jobs: [any ParsableCommand.Type] { get }
 
+    /// The first argument.
+    var cluster: String { get }
+
     func describe(_ backup: String) throws
     func delete(_ backup: String, undo: Bool) throws
     func show(_ key: String, at moment: String) async throws

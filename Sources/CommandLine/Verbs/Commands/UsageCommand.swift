@@ -16,11 +16,15 @@ package struct UsageCommand<Source: UsageSource>: AsyncParsableCommand {
 
             Reads a snapshot of one member, and needs room for it in the temporary directory.
 
+            [local]
+            A snapshot file or a stopped etcd's data directory can stand for the cluster, as in \
+            `usage snapshot.db`.
+
             EXAMPLES
               # Find what fills the database
               etcd-operator usage quickstart
               # Look closer at one prefix, in the latest backup
-              etcd-operator usage quickstart --prefix /registry/pods/ --depth 3 --at latest
+              etcd-operator usage quickstart --prefix /app/ --depth 3 --at latest
             """
         )
     }
@@ -48,8 +52,13 @@ package struct UsageOptions: ParsableArguments {
     @Option(help: "Count only keys with this prefix.")
     package var prefix = ""
 
-    @Option(help: "How many parts between slashes make a prefix.")
-    var depth: UInt16 = 2
+    @Option(
+        help: """
+            How many parts between slashes make a prefix. Default: 2, and for Kubernetes' keys \
+            the resource and the namespace.
+            """
+    )
+    var depth: UInt16?
 
     @Option(help: "How many of the last revisions count as recent.")
     var recent: UInt32 = 10_000
@@ -62,6 +71,6 @@ package struct UsageOptions: ParsableArguments {
 
     /// The flags of `etcd-member snapshot usage`.
     package var counting: [String] {
-        ["--prefix=\(prefix)", "--depth=\(depth)", "--recent=\(recent)"]
+        ["--prefix=\(prefix)", "--recent=\(recent)"] + (depth.map { ["--depth=\($0)"] } ?? [])
     }
 }

@@ -98,6 +98,14 @@ private func printFile(_ output: any DiskFile, escaping: Bool = false) throws {
 extension BackupScope {
     func workPath(of path: String) -> String { PastSnapshot.workPath(of: path) }
 
+    /// Like `snapshot`, but also takes the absolute path of a file or a data directory.
+    func inspected(_ moment: String) throws -> ClusterSnapshot {
+        guard moment.hasPrefix("/") else { return try snapshot(moment) }
+        let file = try FileSnapshot(moment)
+        if let caveat = file.caveat { Terminal.standardError.write("warning: \(caveat)\n") }
+        return .file(file)
+    }
+
     /// Nil for an external etcd, whose spec does not state it.
     private var quota: Int64? {
         get throws {
@@ -185,7 +193,7 @@ extension BackupScope {
     }
 
     func show(_ key: String, at moment: String) async throws {
-        let snapshot = try snapshot(moment)
+        let snapshot = try inspected(moment)
         let value = try await produce { folder, line in
             try await snapshot.value(of: key, in: folder) { line.show($0) }
         }
@@ -193,7 +201,7 @@ extension BackupScope {
     }
 
     func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws {
-        let (old, new) = (try snapshot(from), try snapshot(to))
+        let (old, new) = (try inspected(from), try inspected(to))
         let text = try await produce { folder, line in
             try await old.difference(to: new, prefix: prefix, asJSON: asJSON, in: folder) {
                 line.show($0)

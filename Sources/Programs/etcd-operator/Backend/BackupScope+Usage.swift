@@ -6,8 +6,8 @@ import FoundationEssentials
 import Verbs
 
 extension BackupScope {
-    func showUsage(_ options: UsageOptions) async throws {
-        let snapshot = try snapshot(options.at)
+    func showUsage(of moment: String, _ options: UsageOptions) async throws {
+        let snapshot = try inspected(moment)
         let file = try await produce { folder, line in
             try await snapshot.usage(options.counting, in: folder) { line.show($0) }
         }

@@ -20,7 +20,24 @@ struct OptionalBackupScope: LocalBackend, BackupLister, UsageSource {
         try scope().list(includingDeleted: includingDeleted, output)
     }
 
-    func showUsage(_ options: UsageOptions) async throws { try await scope().showUsage(options) }
+    func showUsage(_ options: UsageOptions) async throws {
+        guard let file else { return try await scope().showUsage(of: options.at, options) }
+        guard options.at == "now" else {
+            throw ValidationError("--at needs a cluster, and \(words[0]) is a file")
+        }
+        var scope = BackupScope()
+        (scope.cluster, scope.location) = (file, location)
+        try await scope.showUsage(of: file, options)
+    }
+
+    /// A cluster comes before a file with the same name.
+    private var file: String? {
+        guard words.count == 1, let found = SnapshotArgument.onlyPath(in: words[0]) else {
+            return nil
+        }
+        let isCluster = SnapshotArgument.path(in: words[0]) == nil && (try? scope().resource) != nil
+        return isCluster ? nil : found
+    }
 
     private func scope() throws -> BackupScope {
         var scope = BackupScope()

@@ -22,6 +22,12 @@ package struct Record: Sendable, Hashable {
         self.fields = fields
     }
 
+    /// The key of an encoded record, without copying its value; nil if the record is invalid.
+    package static func key(in bytes: Span<UInt8>) -> [UInt8]? {
+        guard let fields = RecordFields(bytes) else { return nil }
+        return [UInt8](copying: bytes.extracting(fields.key))
+    }
+
     package var key: ArraySlice<UInt8> { bytes[fields.key] }
     package var value: ArraySlice<UInt8> { bytes[fields.value] }
     package var createRevision: Int64 { fields.createRevision }

@@ -11,6 +11,8 @@ package struct SnapshotStatus: Hashable, Sendable {
     package let revision: Int64
     /// The number of rows in all buckets.
     package let rowCount: Int
+    /// The number of keys that are not deleted, as etcdutl 3.7 counts them; nil unless asked for.
+    package let keyCount: Int?
     /// The database size in bytes, excluding a trailing checksum.
     package let size: Int64
     /// The file's schema version; empty before 3.6.
@@ -18,7 +20,10 @@ package struct SnapshotStatus: Hashable, Sendable {
     package let isAuthEnabled: Bool
 
     /// Reads the whole file, which is untrusted.
-    package init(of file: any DiskFile) throws(SnapshotError) {
+    ///
+    /// - Parameter countsKeys: Holds every key in memory.
+    package init(of file: any DiskFile, countsKeys: Bool = false) throws(SnapshotError) {
+        var keys: Set<[UInt8]> = []
         var checksum = CRC32C()
         var revision: Int64 = 0
         var rowCount = 0
@@ -36,7 +41,12 @@ package struct SnapshotStatus: Hashable, Sendable {
                     checksum.update(key)
                     checksum.update(value)
                     rowCount += 1
-                    if isKeys, let row = RecordKey(key) { revision = row.revision.main }
+                    if isKeys, let row = RecordKey(key) {
+                        revision = row.revision.main
+                        if countsKeys, let name = Record.key(in: value) {
+                            if row.isTombstone { keys.remove(name) } else { keys.insert(name) }
+                        }
+                    }
                     if isMeta, [UInt8](copying: key) == MetaKey.storageVersion {
                         version = [UInt8](copying: value)
                     }
@@ -52,6 +62,7 @@ package struct SnapshotStatus: Hashable, Sendable {
         hash = checksum.value
         self.revision = revision
         self.rowCount = rowCount
+        keyCount = countsKeys ? keys.count : nil
         self.isAuthEnabled = isAuthEnabled
         size = reader.size
         storageVersion = String(decoding: version, as: UTF8.self)
