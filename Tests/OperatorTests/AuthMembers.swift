@@ -107,6 +107,12 @@ final class AuthMembers: Members, AuthRequests, PasswordStore {
     func settle(through url: String) async throws(MemberError) { throw Self.unused }
     func restrictToReads() {}
 
+    func send(_ request: MaintenanceRequest, to voter: ExternalVoters.Voter, of clusterID: String)
+        async throws(MemberError)
+    {
+        throw MemberError(.refused, "no external etcd is expected here")
+    }
+
     func close() async {}
 }
 

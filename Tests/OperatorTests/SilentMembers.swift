@@ -66,6 +66,12 @@ struct SilentMembers: Members {
 
     func restrictToReads() {}
 
+    func send(_ request: MaintenanceRequest, to voter: ExternalVoters.Voter, of clusterID: String)
+        async throws(MemberError)
+    {
+        throw MemberError(.refused, "no external etcd is expected here")
+    }
+
     func close() async {}
 }
 

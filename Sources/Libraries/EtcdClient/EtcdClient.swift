@@ -24,6 +24,7 @@ package actor EtcdClient {
     var login: Task<GRPCStatus?, Never>?
     private var connection: GRPCConnection?
     private var isClosed = false
+    private var reconnects = true
     private let onlyReads = Atomic(false)
     /// The latest connection attempt, shared by all callers.
     private var attempt: SharedConnectAttempt?
@@ -55,6 +56,9 @@ package actor EtcdClient {
 
     /// From now on, refuses every call that could change the cluster, without sending it.
     package nonisolated func restrictToReads() { onlyReads.store(true, ordering: .relaxed) }
+
+    /// From now on, calls fail once the connection has closed: another member may accept the next.
+    package func keepConnection() { reconnects = false }
 
     /// Unary methods. The client's only streams, Watch and Snapshot, also change nothing.
     private static let reads: Set<String> = Set(
@@ -111,6 +115,7 @@ package actor EtcdClient {
     func connected(by due: NIODeadline) async throws(GRPCStatus) -> GRPCConnection {
         if isClosed { throw Self.closed }
         if let connection, connection.isOpen { return connection }
+        guard reconnects else { throw GRPCStatus(.unavailable, "the connection has closed") }
         let shared = try currentAttempt()
         let made = try await shared.wait(until: due)
         guard !isClosed else { throw Self.closed }

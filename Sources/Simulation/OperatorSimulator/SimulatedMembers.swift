@@ -105,6 +105,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         probe.dbSize = world.sizes[process.data] ?? used
         let isLarge = replica.isLearner && world.options.hasLargeLearners
         probe.dbSizeInUse = isLarge ? OperatorWorld.sizeOfLargeLearner : used
+        world.site?.external?.databases?.describe(replica, in: &probe)
         if probe.verdict == .noLeader {
             return MemberProbeResult(probe: probe, leaderlessList: world.list(of: replica))
         }
@@ -231,6 +232,22 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     func restrictToReads() { isReadOnly = true }
 
+    func send(_ request: MaintenanceRequest, to voter: ExternalVoters.Voter, of clusterID: String)
+        async throws(MemberError)
+    {
+        let databases = world.site?.external?.databases
+        try await mutate(voter.url, isAside: true, isRead: databases != nil) {
+            (leader) throws(MemberError) in
+            let member = try self.voter(voter.url)
+            guard EtcdMemberID(member.id) == voter.id,
+                String(member.clusterID, radix: 16) == clusterID
+            else { throw MemberError(.notYet, "another member responds") }
+            try databases?.handle(request, at: member, leader, voter.url)
+        }
+        guard request == .defragment, let end = world.listener(voter.url)?.busyUntil else { return }
+        await world.sleep(max(end - world.stage.now, 0))
+    }
+
     func close() async {}
 
     // MARK: -
@@ -251,7 +268,7 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
 
     /// Performs a request through the leader, whose outcome the caller may never learn.
     ///
-    /// - Parameter isRead: The request changes nothing, so an external etcd may get it.
+    /// - Parameter isRead: An external etcd may get the request.
     func mutate<Result>(
         _ url: String,
         isAside: Bool = false,

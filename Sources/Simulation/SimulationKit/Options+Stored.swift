@@ -134,6 +134,7 @@ extension Options {
             Field("sitesUseDefaultTLS", \.sites.usesDefaultTLS),
             Field("reappliesSource", \.sites.reappliesSource),
             Field("usesDefaultLog", \.sites.usesDefaultLog),
+            Field("isDefragmented", \.sites.isDefragmented),
             Field("ages", \.sites.ages),
             Field("minor", \.sites.minor, in: 5...7),
         ]

@@ -29,6 +29,8 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
     /// Whether specs leave continuous backup on by omission, and keep more backups than the
     /// default window of the log needs.
     package var usesDefaultLog = false
+    /// Whether the external etcd fragments and fills, and its spec has a defragmentation schedule.
+    package var isDefragmented = false
     package var bug: SiteBug?
 
     package var description: String {
@@ -46,6 +48,7 @@ package struct SiteOptions: Hashable, Sendable, CustomStringConvertible {
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if reappliesSource { parts.append("sources that are scaled up after a switchover") }
         if usesDefaultLog { parts.append("the default log") }
+        if isDefragmented { parts.append("defragmentation") }
         if let bug { parts.append("injected bug \(bug.rawValue)") }
         return parts.joined(separator: ", ")
     }
@@ -161,7 +164,8 @@ extension Options {
             isContinuous: sites.isContinuous,
             hasStandby: generator.chance(0.7),
             sharesStore: sites.sharesStore,
-            usesDefaultLog: sites.usesDefaultLog
+            usesDefaultLog: sites.usesDefaultLog,
+            isDefragmented: seed.value % 2 == 1
         )
         faults = FaultRates()
         let shared: [Fault] = [

@@ -270,9 +270,10 @@ PARTS = (
     platforms("arm64", 180, "arm64"),
     system("ansible", 120, f"{HOSTS} Manifests/ansible", lab=True),
     system("vagrant", 120, f"{HOSTS} Manifests/vagrant", lab=True),
-    system(
-        "external", 60,
-        f"{PROGRAMS} .ci/kube-lab Manifests/samples Manifests/systemd {MANUAL}/External.md",
+    Part(
+        "external", "Tests/System/test-external && Tests/System/test-defragmentation", 75,
+        f"{PROGRAMS} .ci/kube-lab Manifests/samples Manifests/systemd {MANUAL}/External.md "
+        "Tests/System/test-external Tests/System/test-defragmentation",
         WITH_ETCD, lab=True,
     ),
 )

@@ -22,7 +22,7 @@ package final class EtcdMembers: Members {
     /// When a write through each member last committed, by URL.
     private let lastWrites = Mutex<[String: NIODeadline]>([:])
     /// Defragmentation and compaction take time proportional to the database size.
-    private static let longTimeout = TimeAmount.minutes(10)
+    static let longTimeout = TimeAmount.minutes(10)
 
     /// - Parameter retriesFirstLook: Repeats the first probes for a while if they time out.
     /// - Parameter checksWrites: A member counts as serving only if a recent write through it
@@ -291,7 +291,7 @@ package final class EtcdMembers: Members {
 
     /// IDs are always valid, because they come from etcd's responses or are computed by the
     /// operator.
-    private static func number(_ id: EtcdMemberID) -> MemberID {
+    static func number(_ id: EtcdMemberID) -> MemberID {
         guard let number = id.number else { fatalError("\(id) is not a member ID") }
         return MemberID(rawValue: number)
     }

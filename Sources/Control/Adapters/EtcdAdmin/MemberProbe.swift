@@ -88,6 +88,7 @@ struct MemberProbe {
         probe.revision = answer.header.revision
         probe.dbSize = answer.dbSize
         probe.dbSizeInUse = answer.dbSizeInUse
+        probe.quota = answer.dbSizeQuota > 0 ? answer.dbSizeQuota : nil
         probe.version = answer.version
         probe.storageVersion = answer.storageVersion.isEmpty ? nil : answer.storageVersion
         if answer.downgradeInfo.enabled {

@@ -1,5 +1,5 @@
 extension ClusterSpec {
-    /// An etcd that something else runs. The operator backs it up, and changes nothing in it.
+    /// An etcd that something else runs. The operator backs it up, and may defragment it.
     package struct External: Hashable, Sendable {
         package var endpoints: [String] = []
         /// Nil for the system's roots.
@@ -25,8 +25,8 @@ extension EtcdCluster {
             "spec.external",
             isAlternative: true,
             "Backs up an etcd that something else runs, instead of running members. The operator "
-                + "only reads from it. If it has authentication, name a user with the root role "
-                + "in spec.auth."
+                + "only reads from it, unless spec.maintenance.defragment.schedule is set. If it "
+                + "has authentication, name a user with the root role in spec.auth."
         ),
         FieldGroup("spec.external.tls", isAlternative: true, "Certificates for https endpoints."),
     ]
@@ -114,7 +114,7 @@ extension EtcdCluster {
         "spec.auth.credentialsSecretRef", "spec.healing.unhealthyAfter",
         "spec.healing.replaceAfter", "spec.paused", "spec.deletionPolicy", "spec.pod",
         "spec.workPod", "spec.storage.storageClassName", "spec.storage.maxSize",
-        "spec.commonLabels", "spec.commonAnnotations",
+        "spec.commonLabels", "spec.commonAnnotations", "spec.maintenance.defragment",
     ].map(FieldPath.init(parsing:))
 
     private static let podPathsForMembers = [

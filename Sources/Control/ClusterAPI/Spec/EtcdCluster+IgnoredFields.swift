@@ -75,7 +75,9 @@ extension EtcdCluster {
         ) { subject in
             let defragment = subject.cluster.spec.maintenance.defragment
             let quota = subject.cluster.spec.storage.quota
-            guard defragment.schedule != nil, defragment.freeSpaceAbove >= quota else { return nil }
+            guard defragment.schedule != nil, defragment.freeSpaceAbove >= quota,
+                !subject.cluster.spec.isExternal
+            else { return nil }
             return "has no effect, because a database with a quota of \(quota) never has more than "
                 + "\(defragment.freeSpaceAbove) free; lower "
                 + "spec.maintenance.defragment.freeSpaceAbove"

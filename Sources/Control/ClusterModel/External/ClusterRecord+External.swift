@@ -18,7 +18,7 @@ extension ClusterRecord {
 
     package mutating func apply(_ step: ExternalStep, at now: Timestamp) {
         switch step {
-        case .create: return
+        case .create, .defragment, .disarmNoSpace: return
         case .recordMembers(let found): members = found
         case .beginTimeline(let id, let found, let position):
             if origin != nil { incarnation = nextTimelineNumber }

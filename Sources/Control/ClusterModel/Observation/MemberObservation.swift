@@ -281,6 +281,8 @@ package struct Probe: Hashable, Sendable {
     package var revision: Int64?
     package var dbSize: Int64?
     package var dbSizeInUse: Int64?
+    /// Reported from etcd 3.6 on.
+    package var quota: Int64?
     package var version: String?
     /// The oldest etcd that can open the member's data. Reported from etcd 3.6 on.
     package var storageVersion: String?

@@ -42,7 +42,8 @@ package struct Observation: Hashable, Sendable {
     package var comparedAt: Duration
     /// For how long hash comparisons have shown the same compact revision.
     package var uncompactedFor = Duration.zero
-    /// The oldest revision that can be read. Known only while `isHistoryCompactionDue`.
+    /// The oldest revision that can be read. Known only while `isHistoryCompactionDue` or
+    /// `isExternalFull`.
     package var oldestRevision: Int64?
     /// When the operator last tried to compact the history, on the monotonic clock.
     package var historyCompactedAt: Duration?
@@ -119,6 +120,7 @@ package struct Observation: Hashable, Sendable {
     package var undersizedMembers: Set<String> = []
     /// Empty unless the etcd is external. The declared endpoints come first.
     package var endpoints: [Endpoint] = []
+    package var externalMaintenance = ExternalMaintenance()
     /// Nil unless a StatefulSet is being adopted.
     package var adoption: AdoptionObservation?
     /// The step that is running in the background, across reconciles.

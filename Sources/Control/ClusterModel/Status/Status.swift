@@ -41,8 +41,11 @@ package func status(
         status.restore?.message = wait.message
     }
     status.restores = seen.restoreHistory
-    let compaction = plan.notes.filter { $0.reason == .compactionDisabled }
-    let warnings = seen.warnings + compaction.map(\.message)
+    let lasting: [Reason] = [
+        .compactionDisabled, .defragmentationFailed, .defragmentationHeld,
+        .defragmentationInterrupts,
+    ]
+    let warnings = seen.warnings + plan.notes.filter { lasting.contains($0.reason) }.map(\.message)
     status.warnings = warnings.isEmpty ? nil : warnings
     status.auth = seen.authStatus
     status.tls = seen.tlsStatus

@@ -125,7 +125,8 @@ extension Step: CustomStringConvertible {
             .addLearner(let member), .recordLearner(let member, _), .promote(let member),
             .recordVoter(let member), .defragment(let member), .update(let member),
             .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _),
-            .correctSettings(let member), .retirePod(let member):
+            .correctSettings(let member), .retirePod(let member),
+            .external(.defragment(let member)):
             member
         case .remove(let id): "\(id)"
         case .stop(let members): members.joined(separator: ",")

@@ -140,7 +140,7 @@ package enum Step: Hashable, Sendable {
     package var isDisruptive: Bool {
         switch self {
         case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .update,
-            .correctSettings, .rollBack, .retirePod:
+            .correctSettings, .rollBack, .retirePod, .external(.defragment):
             true
         case .purge, .allocate, .adopt, .rebuildRecord, .begin, .start, .resetFailedStart,
             .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,

@@ -226,6 +226,7 @@ extension ClusterWorker {
             // A member does not serve while it defragments, which is not a failure.
             observer[member].resetTimers(at: clocks.monotonicNow())
         }
+        if case .external = step { observer.history.recordExternalStep(result) }
         switch result {
         case .success(let outcome):
             await handleOutcome(outcome, of: step, reason, ended.change, isFirstStart: false)
@@ -259,6 +260,7 @@ extension Step {
         switch self {
         case .defragment, .compact, .compactHistory, .compareHashes: true
         case .rebuild(let step): step.runsInBackground
+        case .external(let step): step.isMaintenance
         default: false
         }
     }

@@ -86,7 +86,7 @@ final class StepRun {
             .disarm, .enableDowngrade, .cancelDowngrade, .compactHistory:
             return try await request(step)
         case .rebuild(let step): return try await run(step)
-        case .external(let step): try await change { $0.apply(step, at: clocks.wallNow()) }
+        case .external(let step): return try await run(step)
         }
         return .done
     }

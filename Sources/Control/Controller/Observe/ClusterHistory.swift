@@ -32,6 +32,7 @@ package struct ClusterHistory {
     private var alarms: [Alarm] = []
     private var alarmedAt = Duration.zero
     private var defragmentDue: Set<String> = []
+    var external = ExternalMaintenance()
     /// The time up to which the defragmentation schedule has been evaluated.
     private var scheduledUntil: Timestamp?
 
@@ -117,6 +118,12 @@ package struct ClusterHistory {
             let times = ids.map { ($0, unmanagedSince[$0] ?? now) }
             unmanagedSince = Dictionary(uniqueKeysWithValues: times)
         }
+        if seen.isExternalFull {
+            let sizes = seen.serving.compactMap(\.probe.dbSize)
+            external.sizeAtAlarm = max(external.sizeAtAlarm, sizes.max() ?? 0)
+        } else if isServing {
+            (external.sizeAtAlarm, external.defragmentedAt) = (0, [:])
+        }
         updateDefragmentDue(seen, ScheduleSpread(offset: record.scheduleOffset))
         leaders.update(seen, record)
 
@@ -148,6 +155,11 @@ package struct ClusterHistory {
             )
         {
             defragmentDue = Set(fragmented)
+            external.failure = nil
+        } else if seen.spec.isExternal {
+            // A member is silent while another operator defragments it, or tries to.
+            let silent = seen.members.filter { $0.probe.dbSize == nil }.map(\.name)
+            defragmentDue.formIntersection(defragment.schedule == nil ? [] : fragmented + silent)
         } else {
             defragmentDue.formIntersection(fragmented)
         }
@@ -155,6 +167,7 @@ package struct ClusterHistory {
 
     package func fill(_ seen: inout Observation) {
         seen.defragmentDue = defragmentDue
+        seen.externalMaintenance = external
         seen.alarmedAt = alarmedAt
         seen.historyCompactedAt = compactedAt
         seen.comparisons = comparisons
@@ -165,6 +178,18 @@ package struct ClusterHistory {
         seen.quorumLostSince = quorumLostSince
         seen.quorumSince = quorumSince
         leaders.fill(&seen)
+    }
+
+    mutating func recordExternalStep(_ result: Result<Executor.Outcome, OperatorError>) {
+        external.stepEndedAt = clocks.monotonicNow()
+        external.postponement = nil
+        switch result {
+        case .success(.notYet(let why)): external.postponement = why
+        case .success(.found(.defragmented(let member))):
+            external.defragmentedAt[member] = oldestRevision
+        case .success: break
+        case .failure(let error): external.failure = error.what
+        }
     }
 
     package mutating func record(_ finding: Executor.Finding, at now: Duration) {

@@ -124,7 +124,9 @@ final class ClusterObserver {
             await updateHistories(&seen, record, began: base.now.monotonic)
         }
         history.fill(&seen)
-        if !reuses, seen.runningStep == nil, ClusterView(record, seen).isHistoryCompactionDue {
+        if !reuses, seen.runningStep == nil,
+            seen.isExternalFull || ClusterView(record, seen).isHistoryCompactionDue
+        {
             seen.oldestRevision = await findOldestRevision(seen, record)
         }
         seen.fleet = fleet.observe(seen, record)
@@ -140,8 +142,13 @@ final class ClusterObserver {
             let newest = seen.member(voter.name)?.probe.revision
         else { return nil }
         // A rebuild skips many revisions, which are no history.
-        let first = min(max(history.oldestRevision, record.origin?.firstRevision ?? 1), newest)
-        let found = try? await members.oldestRevision(in: first...newest, of: voter.clientURL)
+        let known = max(history.oldestRevision, record.origin?.firstRevision ?? 1)
+        // An external etcd has a history from before its timeline, and may have been restored.
+        let first = record.isExternal ? 1 : min(known, newest)
+        let found = try? await members.oldestRevision(
+            in: first...max(first, newest),
+            of: voter.clientURL
+        )
         history.oldestRevision = found ?? first
         return found
     }

@@ -60,8 +60,13 @@ package protocol Members: Sendable {
     func settle(through url: String) async throws(MemberError)
 
     /// From now on, probes and `currentRevision` propose nothing to Raft. Each probe then has the
-    /// member's state after a linearizable read. Requests that change anything are refused.
+    /// member's state after a linearizable read. Requests that change anything are refused,
+    /// except by `send`.
     func restrictToReads()
+
+    /// Sends a request to an external etcd, on a connection that has shown the expected IDs.
+    func send(_ request: MaintenanceRequest, to voter: ExternalVoters.Voter, of clusterID: String)
+        async throws(MemberError)
 
     /// The state of the certificate that new connections present; nil if there is none.
     func ownCertificate() -> CertificateObservation?

@@ -25,7 +25,7 @@ extension StepChange {
         case .compact:
             let revision = seen.serving.compactMap(\.probe.revision).max()
             after = revision.map { "compacted to revision \($0)" }
-        case .defragment(let member):
+        case .defragment(let member), .external(.defragment(let member)):
             guard let probe = seen.member(member)?.probe, let size = probe.dbSize else { return }
             let used = probe.dbSizeInUse.map { ", \(Quantity(bytes: $0).rounded) in use" }
             before = Quantity(bytes: size).rounded + (used ?? "")

@@ -17,7 +17,11 @@ extension ClusterView {
         // saved.
         let isSaving =
             seen.runningStep?.savesReplacedData == true || steps.contains { $0.savesReplacedData }
-        let backup: BackupJobRequest? = isSaving ? nil : dueBackup
+        // A snapshot would prolong the time in which a member of an external etcd does not serve.
+        let isDefragmenting = (steps + [seen.runningStep].compactMap(\.self)).contains { step in
+            if case .external(.defragment) = step { true } else { false }
+        }
+        let backup: BackupJobRequest? = isSaving || isDefragmenting ? nil : dueBackup
         // The fetch would be refused for the room that is being made.
         let isPurging = steps.contains { if case .purge = $0 { true } else { false } }
         return [

@@ -1,7 +1,7 @@
 import ClusterAPI
 import ClusterModel
 
-/// The rules for an external etcd. No other rule runs for it, so none can send it a request.
+/// The rules for an external etcd. No other rule runs for it.
 extension ClusterView {
     func protect(_ findings: inout Findings) -> [Proposal] {
         if spec.paused { return [Proposal(.paused)] }
@@ -34,12 +34,14 @@ extension ClusterView {
         }
         noteCorruption(&findings)
         noteLackOfBackups(&findings)
+        let upkeep = spec.maintenance.defragment.schedule == nil ? "" : " and defragments it"
         let why =
             spec.backup.isAutomatic
-            ? "the etcd is external, and the operator only backs it up"
+            ? "the etcd is external, and the operator only backs it up\(upkeep)"
             : "the etcd is external, and no backup of it is scheduled"
         let idle = Plan(reason: why, phase: .running, recheckAfter: .seconds(5))
-        return purgeTrash().map { $0.during(.running) } + [Proposal(idle)]
+        return purgeTrash().map { $0.during(.running) } + maintainExternal(&findings)
+            + [Proposal(idle)]
     }
 
     private var endpoints: [String] { spec.external?.endpoints ?? [] }
@@ -138,7 +140,7 @@ extension ClusterView {
         findings.note(.unmet, .dataCorrupt, message)
     }
 
-    /// Backups are all that the operator does for an external etcd, so `Ready` depends on them.
+    /// Backups are the main job for an external etcd, so `Ready` depends on them.
     private func noteLackOfBackups(_ findings: inout Findings) {
         guard spec.backup.isAutomatic else { return }
         let health = seen.backups.map(seen.backupHealth)

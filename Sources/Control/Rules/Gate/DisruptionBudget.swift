@@ -65,6 +65,11 @@ struct DisruptionBudget {
         case .correctSettings(let name): judge(name) { refusal(toCorrect: $0, because: reason) }
         case .rollBack(let name, _): judge(name) { require(mayRollBack($0)) }
         case .defragment(let name): judge(name, refusal(toDefragment:))
+        case .external(.defragment), .external(.disarmNoSpace):
+            require(
+                ExternalVoters(cluster.seen.endpoints, cluster.record)?.areHealthy == true
+                    && !cluster.seen.alarms.contains { $0.kind == .corrupt }
+            )
         case .moveLeader:
             require(voters.hasQuorum && !isVoterReturning(besides: cluster.leader))
         case .remove(let id): refusal(toRemove: id, because: reason)

@@ -114,6 +114,12 @@ struct MembersPort: Members {
 
     func restrictToReads() {}
 
+    func send(_ request: MaintenanceRequest, to voter: ExternalVoters.Voter, of clusterID: String)
+        async throws(MemberError)
+    {
+        throw MemberError(.refused, "no external etcd is expected here")
+    }
+
     func close() async {}
 
     // MARK: - Connections

@@ -298,6 +298,7 @@ enum SiteChecker {
     static let held = "held source"
     static let history = "one history"
     static let onlyReads = "an external etcd is only read"
+    static let maintenance = "an external etcd is defragmented safely"
     static let timelines = "no needless timeline"
     static let versions = "no member starts below the cluster version (21)"
 }

@@ -12,6 +12,7 @@ package final class SiteSimulation {
             SiteChecker.leases, SiteChecker.lag, SiteChecker.source, SiteChecker.superseded,
             SiteChecker.stop, SiteChecker.history, SiteChecker.points, SiteChecker.onlyReads,
             SiteChecker.timelines, SiteChecker.retention, SiteChecker.space, SiteChecker.held,
+            SiteChecker.maintenance,
         ]
         + OperatorChecker.allNames.filter { !replacedCheckers.contains($0) }
 

@@ -78,6 +78,7 @@ struct SiteSpec {
     var users: [String: User] = [:]
     /// The declared endpoints of an external etcd.
     var endpoints: [String]?
+    var isDefragmented = false
 
     /// Derived from `restarts`, so that it also changes while seeds are being built.
     private var keepsLeases: Bool { restarts % 2 == 1 }
@@ -112,7 +113,11 @@ struct SiteSpec {
                 retention: { policy: KeepLast, keepLast: \(keepLast) }
                 \(isEncrypted ? "encryption: { keyFile: \(Self.keyFile) }" : "# no encryption")
             """
-        if let endpoints { return "\(head)\n  external: { endpoints: \(endpoints) }\n\(backup)\n" }
+        if let endpoints {
+            let schedule = #"{ defragment: { schedule: "*/3 * * * *" } }"#
+            let upkeep = isDefragmented ? "  maintenance: \(schedule)\n" : ""
+            return "\(head)\n  external: { endpoints: \(endpoints) }\n\(backup)\n\(upkeep)"
+        }
         return """
             \(head)
               replicas: \(isStopped ? 0 : replicas)

@@ -357,6 +357,13 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// The latest point was exported, and compared with the etcd's data.
     case externalPointChecked
     case externalPromotionChecked
+    case externalDefragmented
+    case externalLeaderMoved
+    /// The operator found the lock for defragmentation taken.
+    case externalLockTaken
+    /// A user compacted the etcd, as the status advised.
+    case externalCompactedAsAdvised
+    case externalAlarmCleared
 
     /// The counters of the members and core worlds.
     package static let ofMembers = Array(allCases.prefix { $0 != .stepBootstrapped })

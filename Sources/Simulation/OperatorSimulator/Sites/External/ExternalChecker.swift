@@ -33,7 +33,8 @@ final class ExternalChecker {
         guard case .read(let record) = seen.record else { return }
         for case .external(let step) in plan.steps {
             switch step {
-            case .create: continue
+            case .create, .disarmNoSpace: continue
+            case .defragment(let member): etcd.databases?.check(member, seen)
             case .recordMembers(let found):
                 let known = (site.spec.endpoints ?? []) + record.members.map(\.clientURL)
                 if found.contains(where: { !known.contains($0.clientURL) }) {

@@ -44,6 +44,8 @@ final class ExternalEtcd {
     /// The number of the last generation that a probe found serving.
     private(set) var lastProbed = 0
     lazy var checker = ExternalChecker(self)
+    /// Nil unless the operator defragments it.
+    var databases: ExternalDatabases?
     private var members: [Member]
     /// The member that is being replaced.
     private var retiring: Member?

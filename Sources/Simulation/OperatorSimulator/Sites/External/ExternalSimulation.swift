@@ -46,9 +46,11 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
             stores: ["/stores/first"]
         )
         spec.endpoints = (0..<clients.within(1...size)).map(ExternalEtcd.clientURL)
+        spec.isDefragmented = options.sites.isDefragmented
         site = world.addSite(spec)
         etcd = ExternalEtcd(at: site, size: size, &clients)
         site.external = etcd
+        if spec.isDefragmented { etcd.databases = ExternalDatabases(etcd, seed.generator(for: 60)) }
     }
 
     private var stage: SimulationScheduler { world.stage }
@@ -63,6 +65,7 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         world.run(for: options.duration / 1_000)
         stage.note(.phase, -1) { "--- faults stop" }
         schedule.stop()
+        etcd.databases?.stopGrowing()
         for site in world.living {
             site.machine.run?.changesLeft = nil
             site.machine.lostAnswers = 0
@@ -70,7 +73,7 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         world.run(for: 60)
         stage.note(.phase, -1) { "--- writes stop" }
         isWriting = false
-        if checkConvergence() {
+        if checkMaintenance(), checkConvergence() {
             if checkLatestPoint(withState: true) { stage.count(.externalPointChecked) }
             if world.standby == nil { checkReinstallation() } else { checkPromotion() }
         }
@@ -105,6 +108,7 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         if !site.isDestroyed {
             etcd.observe()
             etcd.supervise()
+            etcd.databases?.supervise()
             checkReady()
             correctEndpoints()
             takeOver()
@@ -218,6 +222,20 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         return "the standby is not Ready with revision \(revision) of \(timeline), and has "
             + "revision \(held?.revision ?? 0) of \(held?.timeline ?? "no timeline") "
             + "(\(held?.message ?? "no message"))"
+    }
+
+    private func checkMaintenance() -> Bool {
+        guard let databases = etcd.databases else { return true }
+        // An operator that has died may have left its lock.
+        let limit = Int(MaintenanceRequest.lockSeconds) + SiteSimulation.timeToConverge
+        world.run(for: limit) { databases.unsettled == nil }
+        if stage.isViolated { return false }
+        guard let why = databases.unsettled else { return true }
+        site.report(
+            OperatorChecker.convergence,
+            "after \(limit)s, \(why); " + explanation(of: site)
+        )
+        return false
     }
 
     private func checkConvergence() -> Bool {
