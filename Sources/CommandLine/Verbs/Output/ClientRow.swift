@@ -66,7 +66,9 @@ struct ClientRow: Printable {
     /// Whether this is the operator, its jobs or `top` itself. Without authentication, they are
     /// known by the work Pod's name, or by sending a few requests that touch no user's key.
     func isOperators(in cluster: ClusterName) -> Bool {
-        if user == Account.operatorName || pod == "\(cluster.namespace)/\(cluster.name)-work" {
+        // Until it has logged in, the operator has its certificate's name.
+        let names = [Account.operatorName, Account.operatorName + ":operator"]
+        if names.contains(user) || pod == "\(cluster.namespace)/\(cluster.name)-work" {
             return true
         }
         return prefixes.keys.allSatisfy { $0.isEmpty || $0 == "health" } && self[.requests] < 10
