@@ -2594,7 +2594,7 @@ spec:
                   message: cluster is required
               external:
                 type: object
-                description: Backs up an etcd that something else runs, instead of running members. The operator only reads from it. If it has authentication, name a user with the root role in spec.auth.
+                description: Backs up an etcd that something else runs, instead of running members. The operator only reads from it, unless spec.maintenance.defragment.schedule is set. If it has authentication, name a user with the root role in spec.auth.
                 properties:
                   endpoints:
                     type: array
