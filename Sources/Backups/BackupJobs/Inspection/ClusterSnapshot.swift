@@ -39,8 +39,14 @@ package enum ClusterSnapshot {
         }
     }
 
-    /// Writes the snapshots into `folder`, and runs a tool that verifies them as it reads. Its
-    /// errors name the snapshots, because the user knows no file in that folder.
+    /// Puts this snapshot's name for `path` in a tool's error. The user does not know `folder`.
+    func rename(_ path: String, of folder: String, in error: OperatorError) -> OperatorError {
+        let place = error.place.hasPrefix(folder) ? "" : error.place
+        let what = error.what.replacing(path, with: name)
+        return OperatorError(error.code, what, at: place, remedy: error.remedy)
+    }
+
+    /// Writes the snapshots into `folder`, and runs a tool that verifies them as it reads.
     private static func inspect(
         _ snapshots: [ClusterSnapshot],
         in folder: String,
@@ -59,12 +65,7 @@ package enum ClusterSnapshot {
         do throws(OperatorError) {
             return try await tool(try SnapshotReader(memberBinary: nil), paths)
         } catch {
-            var what = error.what
-            for (snapshot, path) in zip(snapshots, paths) {
-                what = what.replacing(path, with: snapshot.name)
-            }
-            let place = error.place.hasPrefix(folder) ? "" : error.place
-            throw OperatorError(error.code, what, at: place, remedy: error.remedy)
+            throw zip(snapshots, paths).reduce(error) { $1.0.rename($1.1, of: folder, in: $0) }
         }
     }
 

@@ -51,7 +51,11 @@ package final class SnapshotServer: Sendable {
             log: folder + "/restore.log"
         )
         parameters.extendsLeases = true
-        try await tools.restore(parameters)
+        do throws(OperatorError) {
+            try await tools.restore(parameters)
+        } catch {
+            throw snapshot.rename(path, of: folder, in: error)
+        }
         try onDisk { () throws(DiskError) in try disk.removeAll(path) }
         tell("starting a temporary member")
         let running = try member.start(

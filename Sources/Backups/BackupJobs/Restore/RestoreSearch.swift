@@ -37,6 +37,12 @@ enum RestoreSource {
             self = .file(path)
             return
         }
+        do throws(DiskError) {
+            _ = try disk.list(path)
+        } catch {
+            let remedy = error.kind == .permissionDenied ? "run this as a user who can read it" : ""
+            throw OperatorError(.state, error.description, remedy: remedy)
+        }
         let data = try isDirectory(path + "/data") ? path + "/data" : path
         // Any other directory would be copied in full before it is found to be unusable.
         guard try isDirectory(data + "/member/wal") else {

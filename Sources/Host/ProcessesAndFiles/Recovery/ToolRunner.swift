@@ -50,9 +50,11 @@ package struct ToolRunner: Sendable {
             if line.isEmpty, case .signal(let number)? = status {
                 cause = "killed by signal \(number)"
             }
+            // The line then names the data and the remedy, whichever command has found it.
+            let isDamaged = status == .code(ToolRunner.corruption)
             throw OperatorError(
-                status == .code(ToolRunner.corruption) ? .damaged : .process,
-                "\(command) failed: \(cause)",
+                isDamaged ? .damaged : .process,
+                isDamaged && !isJob ? cause : "\(command) failed: \(cause)",
                 // The image has no tool to read a log, and the cause is its last line.
                 at: RuntimeKind.current == .machine ? log : ""
             )

@@ -404,11 +404,12 @@ package struct DataClaim: Sendable {
         } catch {
             for lock in locks { lock.release() }
             guard error.kind == .locked else { throw OperatorError(state: error) }
+            let stop = "find the process (`fuser \(error.path)`, also in containers) and stop it"
             throw OperatorError(
                 .foreign,
                 "the data directory is locked by another process",
                 at: error.path,
-                remedy: "find the process (`fuser \(error.path)`, also in containers) and stop it"
+                remedy: toRead ? "use a file from `etcdctl snapshot save`, or \(stop)" : stop
             )
         }
         self.locks = locks
