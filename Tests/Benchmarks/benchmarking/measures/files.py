@@ -33,13 +33,15 @@ def family(pid: int) -> list[int]:
 
 def one_run(command: list[str | Path]) -> Figures:
     begin = time.monotonic()
-    with started(command) as process:
-        with sampled(lambda: sum(map(anonymous_mib, family(process.pid))), 0.02) as sizes:
-            if "serve" in command:
-                if not any(line.startswith("serving ") for line in process.stdout or []):
-                    raise Failed("`backup serve` ended before it served")
-                process.terminate()
-            output_of("etcd-operator", process)
+    with (
+        started(command) as process,
+        sampled(lambda: sum(map(anonymous_mib, family(process.pid))), 0.02) as sizes,
+    ):
+        if "serve" in command:
+            if not any(line.startswith("serving ") for line in process.stdout or []):
+                raise Failed("`backup serve` ended before it served")
+            process.terminate()
+        output_of("etcd-operator", process)
     return {"Seconds": time.monotonic() - begin, "Peak MiB": max(sizes)}
 
 
