@@ -61,6 +61,12 @@ import Testing
         #expect(warnings(seen).contains("cannot reach etcd-3 (http://10.0.0.3:2379)"))
     }
 
+    @Test func `a member that was not probed yet is not called unreachable`() {
+        var seen = observation()
+        seen.endpoints.removeLast()
+        #expect(!warnings(seen).contains("cannot reach"))
+    }
+
     @Test func `nothing is defragmented or disarmed under CORRUPT`() {
         for var seen in [observation(), full(observation(sizes: [100, 100, 100]))] {
             seen.alarms.append(Alarm(.corrupt, memberID: EtcdMemberID(3)))

@@ -14,6 +14,10 @@ extension ClusterView {
         if let step = seen.runningStep {
             return [.wait(for: step.end, because: "a long-running step is in progress", .running)]
         }
+        // Members that the list has only just revealed are probed in the next round.
+        let unprobed = Set(record.externalURLs(after: seen.memberList))
+            .subtracting(seen.endpoints.map(\.url))
+        if !voters.silent.isEmpty, !unprobed.isEmpty { return [] }
         if let (reason, obstacle) = obstacle(to: voters) {
             findings.note(.advice, reason, obstacle)
             if seen.isExternalFull {
@@ -28,7 +32,8 @@ extension ClusterView {
             noteFull(
                 "defragmenting \(next.name) has freed too little; to drop the history, run "
                     + "`\(program) exec \(seen.name.argument) -- etcdctl compact \(revision)`, "
-                    + "after deleting keys if need be. The operator then tries again",
+                    + "and the operator tries again. If you have done that, delete keys first, or "
+                    + "raise --quota-backend-bytes",
                 &findings
             )
             return []

@@ -167,7 +167,7 @@ struct RunReport {
     private func externalAnnouncement(of name: ClusterName) -> [Line] {
         [
             "",
-            terminal.bold("\(name.name) is ready: the operator only reads this external etcd."),
+            terminal.bold("\(name.name) is ready: the operator backs up this external etcd."),
             "",
             "  In another terminal:",
             "    \(program) backup list \(name.argument)\(stateOption)",

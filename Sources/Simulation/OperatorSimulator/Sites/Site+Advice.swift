@@ -82,7 +82,7 @@ extension Site {
         spec = next
     }
 
-    private func says(_ words: String) -> Bool {
+    func says(_ words: String) -> Bool {
         machine.status?.conditions.contains { $0.message.contains(words) } ?? false
     }
 

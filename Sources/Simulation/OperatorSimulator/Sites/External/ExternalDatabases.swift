@@ -62,9 +62,9 @@ final class ExternalDatabases {
     }
 
     private func followAdvice() {
-        guard used > Self.keys, let leader = site.leader else { return }
-        let message = machine.status?.condition(.degraded)?.message ?? ""
-        guard message.contains("etcdctl compact") else { return }
+        guard used > Self.keys, let leader = site.leader, site.says("etcdctl compact") else {
+            return
+        }
         site.stage.count(.externalCompactedAsAdvised)
         used = Self.keys
         machine.compactRevisions[leader.clusterID] = leader.story.revision
