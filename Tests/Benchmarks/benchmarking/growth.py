@@ -61,7 +61,7 @@ def maintain_with(
     operator.leave_members()
     progress(f"{server.name}: writing {pods.count:,} Pods")
     pods.fill(member)
-    pods.fill(member, UPDATED)
+    pods.fill(member, slice(0, None, UPDATED))
     operator.stop()
     evict_from_page_cache(operator.path("members"))
     step("cold start", start)

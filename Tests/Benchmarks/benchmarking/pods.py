@@ -43,9 +43,8 @@ class Pods:
         before, after = self.puts[(index + self.revisions[index]) % len(self.puts)]
         return before + pod_key(index) + after
 
-    def fill(self, endpoint: Endpoint, step: int = 1) -> None:
-        """Writes every `step`th Pod."""
-        indexes = range(0, self.count, step)
+    def fill(self, endpoint: Endpoint, part: slice = slice(None)) -> None:
+        indexes = range(self.count)[part]
 
         def write(filler: int, done: threading.Event) -> None:
             with endpoint.connect() as connection:

@@ -19,6 +19,7 @@ from .traffic import pair
 from .waiting import background, sampled, wait
 
 PHYSICAL = field(2, 1)
+FILL_STEP = 10_000
 MEMBER_DOWN = "leader killed, and down"
 
 
@@ -30,8 +31,11 @@ def filled(setup: Setup, server: Server, pods: Pods, limit: int | None) -> Itera
         prefixes = [stack.enter_context(memory_limit(limit)) for _ in range(3)] if limit else []
         cluster = stack.enter_context(running(setup, hasty, 3))
         progress(f"{server.name}: writing {pods.count:,} Pods")
-        pods.fill(cluster.leader.endpoint)
-        cluster.wait_for_leader()
+        # A follower of etcd that fell far behind in the fill did not catch up.
+        for first in range(0, pods.count, FILL_STEP):
+            pods.fill(cluster.leader.endpoint, slice(first, first + FILL_STEP))
+            cluster.wait_for_leader()
+            cluster.catch_up()
         # A start reads the entries since the last Raft snapshot, which must not be the large ones.
         with cluster.leader.connect() as connection:
             for _ in range(11):
