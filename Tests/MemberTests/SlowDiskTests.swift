@@ -182,3 +182,38 @@ import Testing
         #expect(world.violations.isEmpty)
     }
 }
+
+@Suite struct SlowSnapshotSenderTests {
+    @Test(arguments: [(15, true), (100, false)])
+    func `a leader that sends a snapshot keeps its leadership through a short stall`(
+        commitSeconds: Int,
+        isKept: Bool
+    ) throws {
+        var options = WorldOptions()
+        (options.syncDelay, options.backendDelay) = (0...0, 100...100)
+        (options.snapshotCount, options.catchUpEntries) = (5, 1)
+        (options.laggardBytes, options.catchUpBytes) = (16 << 10, 16 << 10)
+        options.transferTime = 60_000
+        let world = try World(Seed(1), options)
+        try world.startAll()
+        world.run(milliseconds: 6_000)
+        let leader = try #require(world.leader)
+        let follower = (leader + 1) % 3
+        func write(seconds: Int) {
+            for _ in 0..<2 * seconds {
+                _ = world.put("k", String(repeating: "v", count: 16 << 10), on: leader)
+                world.run(milliseconds: 500)
+            }
+        }
+        world.crash(follower)
+        write(seconds: 30)
+        try world.start(follower)
+        write(seconds: 3)
+        world.stage.slowDisk(leader, factor: 10 * commitSeconds, for: 1_000_000_000)
+        write(seconds: 30)
+        let receiver = try #require(world.machines[follower].member)
+        try #require(receiver.appliedIndex.rawValue < 30, "the snapshot is still in transit")
+        #expect((world.leader == leader) == isKept)
+        #expect(world.violations.isEmpty)
+    }
+}

@@ -74,6 +74,19 @@ extension Member {
         return min(target, durableAppliedIndex)
     }
 
+    /// Whether a follower receives this leader's snapshot, or the entries that were kept for it
+    /// meanwhile. A new member has no streams until it has opened the snapshot, so only a time
+    /// limit tells it from one that has died.
+    var isRestoringFollower: Bool {
+        if outgoingSnapshots.isSending { return true }
+        guard let sent = slowDisk.snapshotSentAt, now - sent < 300 * configuration.electionTicks
+        else { return false }
+        let allowed = logCompaction.cut(leaving: allowance)
+        return raft.status.progress.contains {
+            outgoingSnapshots.start(for: $0.id.member, at: $0.match, allowed) != nil
+        }
+    }
+
     /// How many bytes of entries a follower may lack before it needs a snapshot.
     private var allowance: Int {
         let least = configuration.laggardBytes

@@ -23,6 +23,8 @@ struct SlowDisk {
     var transfer: (from: NodeID, term: Term)?
     /// The last term in which a stalled backend caused a transfer. A timely commit clears it.
     var handedOverIn: Term?
+    /// When a snapshot last reached a follower.
+    var snapshotSentAt: Tick?
 }
 
 /// Tolerates a slow or stalled disk. The member keeps applying entries that are durable on a
@@ -127,6 +129,8 @@ extension Member {
             at: now,
             memory: 10 * timeout
         )
+        // A new leader would begin the snapshot again, and sending it slows that leader's disk too.
+        if isRestoringFollower, max(walTicks, backendTicks, prefetchTicks) < 20 * timeout { return }
         if slowDisk.lag.lateTicks >= timeout {
             handOver(because: "its WAL syncs take longer than the other members'")
         } else if isBackendStalled, let since = slowDisk.backendSince, now - leaderSince >= timeout,

@@ -41,6 +41,7 @@ extension Member {
     /// Reports the result of a transfer that `Turn.snapshots` requested.
     package func snapshotSent(to id: MemberID, failed: Bool) {
         outgoingSnapshots.finish(to: id, applied: appliedIndex)
+        if !failed { slowDisk.snapshotSentAt = now }
         raft.reportSnapshot(id.node, failed: failed)
         hasNewWork = true
     }

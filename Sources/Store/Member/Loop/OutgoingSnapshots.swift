@@ -13,6 +13,8 @@ struct OutgoingSnapshots {
 
     private var transfers: [MemberID: Transfer] = [:]
 
+    var isSending: Bool { transfers.values.contains { $0.endedAt == nil } }
+
     /// Records a new transfer. Returns false if one to this follower is already in progress.
     mutating func begin(to id: MemberID, covering index: LogIndex) -> Bool {
         if let known = transfers[id], known.endedAt == nil { return false }
