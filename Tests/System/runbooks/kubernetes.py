@@ -167,8 +167,8 @@ def operator_absent(page: Runbook) -> None:
 def too_many_members(page: Runbook) -> None:
     edit({"replicas": 7})
     page.expect()
-    if "Blocked by" not in page.follow(1):
-        raise Failed("the plan is not blocked")
+    # The advice comes first, while the operator still waits for the Pod.
+    wait("the plan is blocked", lambda: "Blocked by" in page.follow(1))
     edit({"replicas": 3})
 
 
