@@ -63,7 +63,7 @@ import Testing
 
     @Test func `only exit code 65 from a recovery tool means damaged data`() async throws {
         let damaged = try await salvage(by: "echo 'page 7 is torn'; exit 65")
-        #expect(damaged.hasPrefix("damaged: ") && damaged.hasSuffix("failed: “page 7 is torn”"))
+        #expect(damaged == "damaged: “page 7 is torn”")
         for end in ["exit 1", "exit 74", "kill -9 $$"] {
             let other = try await salvage(by: "echo 'no'; \(end)")
             #expect(other.hasPrefix("process: ") && other.hasSuffix("failed: “no”"), "\(other)")
