@@ -495,7 +495,9 @@ let package = Package(
 
 /// Design notes beside the code, by target. SwiftPM warns about files that it cannot build.
 let designNotes: [String: [String]] = [
+    "Backup": ["README.md"],
     "BackupJobs": ["README.md"],
+    "ClusterModel": ["README.md"],
     "Controller": ["README.md"],
     "Keyspace": ["README.md"],
     "KubernetesRuntime": ["README.md"],
@@ -505,6 +507,7 @@ let designNotes: [String: [String]] = [
     "Rules": ["README.md", "Rebuild/README.md"],
     "Server": ["README.md"],
     "Simulator": ["README.md"],
+    "Storage": ["README.md"],
     "Verbs": ["README.md"],
 ]
 for target in package.targets { target.exclude += designNotes[target.name] ?? [] }
