@@ -36,6 +36,7 @@ import Testing
         *" logs leaky-0 "*) cat "$0.pod" ;;
         *" --output=json") echo forbidden >&2; exit 1 ;;
         *" exec "*missing*) exit 3 ;;
+        *" exec "*inherited*) kill -HUP $$; cat /dev/fd/7 ;;
         *" exec "*" backup export "*) head -c 5000 /dev/zero ;;
         *" exec "*--revision=7*--force*) ;;
         *" exec "*--revision=7*)
@@ -207,6 +208,19 @@ import Testing
             #expect(part == "error: refused\n")
             let (killed, _) = try await run("backup log db killed -n shop", 1)
             #expect(killed.hasSuffix("code 137\nerror: `backup log` failed in pod db-work\n"))
+        }
+    }
+
+    @Test func `kubectl inherits the caller's open files and an ignored SIGHUP`() async throws {
+        try await withPlugin { folder, _ in
+            try Self.write("text\n", to: "\(folder)/file")
+            let outcome = try await Program.run(
+                "/bin/sh",
+                ["-c", "nohup kubectl-etcd_operator backup log db inherited -n shop 7<file"],
+                environment: ["PATH": "\(folder):/usr/bin:/bin"],
+                directory: folder
+            )
+            #expect(outcome.status == 0 && outcome.output == "text\n", "\(outcome.errors)")
         }
     }
 
