@@ -52,9 +52,9 @@ let programs: [Target] = [
         dependencies: [
             "Adapters", "Agent", "AgentProtocol", "Backup", "BackupJobs", "BuildCommit",
             "ClusterAPI", "ClusterModel", "Controller", "DiskIO", "Essentials", "HostAdapters",
-            "KubectlPlugin", "KubernetesAPI", "KubernetesRuntime", "Libc", "MachineOperator",
-            "OperatorMetrics", "ProcessesAndFiles", "Rules", "Verbs", "YAML", logging, arguments,
-            nioPosix,
+            "HTTPServer", "KubectlPlugin", "KubernetesAPI", "KubernetesRuntime", "Libc",
+            "MachineOperator", "OperatorMetrics", "ProcessesAndFiles", "Rules", "Verbs", "YAML",
+            logging, arguments, nioPosix,
         ]
     ),
     .executableTarget(name: "kubectl-etcd_operator", dependencies: ["KubectlPlugin"]),
@@ -135,8 +135,8 @@ let control: [Target] = [
     .target(
         name: "OperatorMetrics",
         dependencies: [
-            "Adapters", "ClusterAPI", "ClusterModel", "Controller", "Cryptography", "Prometheus",
-            "StatusPage", nioCore, nioPosix, nioHTTP1, logging,
+            "Adapters", "ClusterAPI", "ClusterModel", "Controller", "Cryptography", "HTTPServer",
+            "Prometheus", "StatusPage", nioCore, nioHTTP1, logging,
         ]
     ),
     .target(name: "ClusterModel", dependencies: ["ClusterAPI", "Cryptography"]),
@@ -201,8 +201,8 @@ let kubernetes: [Target] = [
         dependencies: [
             "Adapters", "AgentProtocol", "BackupJobs", "ClusterAPI", "ClusterModel",
             "Controller", "Cryptography", "DiskIO", "Encoding", "Essentials", "EtcdClient",
-            "EtcdProto", "GRPC", "HTTPClient", "HostAdapters", "ProcessesAndFiles", "TLS", nioCore,
-            nioPosix, logging, nioHTTP1,
+            "EtcdProto", "GRPC", "HTTPClient", "HTTPServer", "HostAdapters", "ProcessesAndFiles",
+            "TLS", nioCore, nioPosix, logging,
         ]
     ),
     .target(
@@ -255,6 +255,7 @@ let libraries: [Target] = [
         ]
     ),
     .target(name: "HTTPClient", dependencies: ["CLibCurl", "CTLS", "DiskIO", "Encoding", "Libc"]),
+    .target(name: "HTTPServer", dependencies: ["TLS", nioCore, nioPosix, nioHTTP1]),
     .target(name: "Libc"),
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),
@@ -427,7 +428,7 @@ let tests: [Target] = [
         name: "KubernetesTests",
         dependencies: [
             "Adapters", "AdoptionPlan", "Agent", "AgentProtocol", "ClusterAPI", "ClusterModel",
-            "Controller", "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient",
+            "Controller", "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "HTTPClient", "HTTPServer",
             "KubernetesAPI", "KubernetesModel", "KubernetesRuntime", "OperatorMetrics", "PKI",
             "ProcessesAndFiles", "StorageDoubles", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1,
             protobuf, logging,

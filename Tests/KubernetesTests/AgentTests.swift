@@ -4,6 +4,7 @@ import ClusterAPI
 import ClusterModel
 import Controller
 import DiskIO
+import HTTPServer
 import Logging
 import PKI
 import ProcessesAndFiles

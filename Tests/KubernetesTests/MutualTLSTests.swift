@@ -1,5 +1,5 @@
-import Agent
 import HTTPClient
+import HTTPServer
 import NIOCore
 import NIOPosix
 import PKI

@@ -1,6 +1,6 @@
-import Agent
 import Controller
 import HTTPClient
+import HTTPServer
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct OnDemandCheckTests {

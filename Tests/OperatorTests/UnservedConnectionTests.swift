@@ -1,6 +1,6 @@
+import MachineOperator
 import NIOCore
 import NIOPosix
-import OperatorMetrics
 import Testing
 
 @Suite struct UnservedConnectionTests {

@@ -20,16 +20,14 @@ import Testing
     /// randomness, by target.
     private static let shells: [String: [String]] = [
         "Adapters": ["EtcdAuth+Users", "EtcdMembers", "Now", "PortChecks"],
-        "Agent": [
-            "AgentDaemon", "AgentEndpoint", "Listener", "OnDemandCheck", "ReadinessProbe",
-            "WorkDaemon",
-        ],
+        "Agent": ["AgentDaemon", "AgentEndpoint", "ReadinessProbe", "WorkDaemon"],
         "Backup": [
             "AzureStore", "GCSStore", "S3Client", "S3Store", "Sleep", "StoreConnection",
         ],
         "BackupJobs": ["DrillJob", "RestoreDrill", "TimedStore"],
         "Controller": ["BlockingTaskExecutor"],
         "DiskIO": ["TimeoutDisk"],
+        "HTTPServer": ["Listener", "OnDemandCheck"],
         "KubernetesAPI": ["LeaderElection"],
         "KubernetesRuntime": [
             "Informer", "KubernetesClient", "KubernetesOperator", "Supervisor", "WorkerThread",

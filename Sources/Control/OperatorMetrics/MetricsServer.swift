@@ -1,9 +1,9 @@
 import ClusterModel
 package import Controller
+import HTTPServer
 package import Logging
 import NIOCore
 import NIOHTTP1
-package import NIOPosix
 import Prometheus
 import Synchronization
 
@@ -33,30 +33,17 @@ package struct MetricsAddress: Hashable, Sendable, CustomStringConvertible {
 /// Serves `GET /metrics`, and optionally the status page. A client can neither change anything nor
 /// exhaust resources that members need.
 package struct MetricsServer: Sendable {
-    struct Response {
-        let status: HTTPResponseStatus
-        let body: String
-        var headers: HTTPHeaders = ["Content-Type": Exposition.contentType]
-
-        init(_ status: HTTPResponseStatus, _ body: String) {
-            self.status = status
-            self.body = body
-        }
-    }
-
     private let address: MetricsAddress
-    private let group: MultiThreadedEventLoopGroup
     private let logger: Logger
     private let board: StatusPageState?
     private let read: @Sendable () throws(OperatorError) -> String
     private let reader = SharedMetricsReader()
 
     private static let maxConnections = 8
-    private static let openConnections = Mutex(0)
+    /// A request is still worked on after its client has left, so these have the same limit.
+    private static let openRequests = Mutex(0)
     /// Connections are closed after this time, which is enough for a few requests.
     private static let lifetime = TimeAmount.seconds(10)
-
-    private typealias Connection = NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>
 
     /// The compiler does not count a thrown type as a use of a `package import`.
     package typealias Failure = OperatorError
@@ -66,13 +53,11 @@ package struct MetricsServer: Sendable {
     ///   - read: Returns the metrics. It may block.
     package init(
         address: MetricsAddress,
-        group: MultiThreadedEventLoopGroup,
         logger: Logger,
         board: StatusPageState?,
         read: @escaping @Sendable () throws(Failure) -> String
     ) {
         self.address = address
-        self.group = group
         self.logger = logger
         self.board = board
         self.read = read
@@ -85,8 +70,6 @@ package struct MetricsServer: Sendable {
         while !Task.isCancelled {
             do {
                 try await serve()
-            } catch is CancellationError {
-                return
             } catch {
                 let why = "\(error)"
                 let metadata: Logger.Metadata = ["address": "\(address)", "error": "\(why)"]
@@ -98,84 +81,45 @@ package struct MetricsServer: Sendable {
     }
 
     private func serve() async throws {
-        let server = try await ServerBootstrap(group: group)
-            .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .bind(host: address.host, port: address.port) { channel in
-                _ = channel.eventLoop.scheduleTask(in: MetricsServer.lifetime) {
-                    channel.close(promise: nil)
-                }
-                return channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-                    return try Connection(accepted: channel)
-                }
-            }
-        try await server.executeThenClose { connections in
-            await withDiscardingTaskGroup { tasks in
-                do {
-                    for try await connection in connections {
-                        tasks.addTask { await answer(connection) }
-                    }
-                } catch {
-                    // The socket failed or the operator is stopping. `run` retries if needed.
-                }
-            }
+        var service = HTTPService(methods: [.GET, .HEAD], timeout: Self.lifetime) { uri, _, reply in
+            reply.completeWithTask { await response(to: uri) }
         }
+        service.connectionLimit = Self.maxConnections
+        service.dropsOldestClient = false
+        service.connectionLifetime = Self.lifetime
+        let listener = try Listener(host: address.host, port: address.port, service: service)
+        try await listener.waitUntilClosed()
     }
 
-    private func answer(_ connection: Connection) async {
-        let count = MetricsServer.openConnections.withLock { count in
+    private func response(to uri: String) async -> HTTPService.Response {
+        func plain(_ status: HTTPResponseStatus, _ text: String) -> HTTPService.Response {
+            HTTPService.Response(status, text, headers: ["Content-Type": Exposition.contentType])
+        }
+        let count = Self.openRequests.withLock { count in
             count += 1
             return count
         }
-        defer { MetricsServer.openConnections.withLock { $0 -= 1 } }
-        // Errors mean that the client has disconnected.
-        try? await connection.executeThenClose { inbound, outbound in
-            guard count <= MetricsServer.maxConnections else { return }
-            var request: HTTPRequestHead?
-            for try await part in inbound {
-                if case .head(let head) = part { request = head }
-                guard case .end = part, let request else { continue }
-                let response = await answer(to: request)
-                let text = response.body
-                var headers = response.headers
-                headers.add(name: "Content-Length", value: "\(text.utf8.count)")
-                let head = HTTPResponseHead(
-                    version: request.version,
-                    status: response.status,
-                    headers: headers
-                )
-                try await outbound.write(.head(head))
-                if request.method != .HEAD {
-                    try await outbound.write(.body(.byteBuffer(ByteBuffer(string: text))))
-                }
-                // Wait for the flush, because closing would drop unsent data.
-                try await connection.channel.writeAndFlush(HTTPServerResponsePart.end(nil))
-                guard request.isKeepAlive, !headers.contains(name: "connection") else { return }
-            }
+        defer { Self.openRequests.withLock { $0 -= 1 } }
+        guard count <= Self.maxConnections else {
+            return plain(.serviceUnavailable, "too many requests are in progress; try again\n")
         }
-    }
-
-    private func answer(to request: HTTPRequestHead) async -> Response {
-        let path = String(request.uri.prefix(while: { $0 != "?" }))
+        let path = String(uri.prefix(while: { $0 != "?" }))
         let paths: [String] = board == nil ? ["/metrics"] : ["/metrics", StatusPageState.path]
         guard paths.contains(path) else {
-            return Response(.notFound, "not found; use \(paths.joined(separator: " or "))\n")
-        }
-        guard [.GET, .HEAD].contains(request.method) else {
-            return Response(.methodNotAllowed, "method not allowed; use GET or HEAD\n")
+            return plain(.notFound, "not found; use \(paths.joined(separator: " or "))\n")
         }
         if let board, path == StatusPageState.path {
-            return board.response(to: String(request.uri.dropFirst(path.count + 1)))
+            return board.response(to: String(uri.dropFirst(path.count + 1)))
         }
         guard let answer = await reader.answer(within: .seconds(5), read) else {
-            return Response(
+            return plain(
                 .serviceUnavailable,
                 "timed out reading the cluster state; check for a hung disk\n"
             )
         }
         switch answer {
-        case .success(let text): return Response(.ok, text)
-        case .failure(let error): return Response(.internalServerError, "\(error)\n")
+        case .success(let text): return plain(.ok, text)
+        case .failure(let error): return plain(.internalServerError, "\(error)\n")
         }
     }
 }

@@ -3,6 +3,7 @@ package import ClusterAPI
 package import Controller
 import Cryptography
 import FoundationEssentials
+import HTTPServer
 import NIOHTTP1
 package import StatusPage
 import Synchronization
@@ -43,11 +44,10 @@ package final class StatusPageState: Sendable {
         }
     }
 
-    func response(to query: String) -> MetricsServer.Response {
+    func response(to query: String) -> HTTPService.Response {
         let current = history.withLock { $0 }
         let page = Page(current, query: query, at: wallNow())
-        var response = MetricsServer.Response(page.isFound ? .ok : .notFound, page.html.source)
-        response.headers = [
+        let headers: HTTPHeaders = [
             "Content-Type": "text/html; charset=utf-8",
             "Content-Security-Policy": Self.policy,
             "X-Content-Type-Options": "nosniff",
@@ -55,6 +55,7 @@ package final class StatusPageState: Sendable {
             // Idle browsers must not hold the few connections that Prometheus needs too.
             "connection": "close",
         ]
-        return response
+        let status: HTTPResponseStatus = page.isFound ? .ok : .notFound
+        return HTTPService.Response(status, page.html.source, headers: headers)
     }
 }

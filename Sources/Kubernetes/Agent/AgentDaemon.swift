@@ -3,6 +3,7 @@ package import AgentProtocol
 import ClusterModel
 import Controller
 import DiskIO
+import HTTPServer
 package import Logging
 import ProcessesAndFiles
 import Synchronization

@@ -2,6 +2,7 @@ import Adapters
 import AgentProtocol
 import Controller
 import DiskIO
+import HTTPServer
 import Logging
 import Synchronization
 

@@ -4,6 +4,7 @@ import BackupJobs
 import Controller
 import DiskIO
 import HTTPClient
+import HTTPServer
 import ProcessesAndFiles
 import Synchronization
 

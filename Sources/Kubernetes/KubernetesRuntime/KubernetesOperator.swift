@@ -2,7 +2,6 @@ import Adapters
 package import Controller
 package import KubernetesAPI
 package import Logging
-import NIOPosix
 package import OperatorMetrics
 import StatusPage
 
@@ -92,8 +91,7 @@ package struct KubernetesOperator: Sendable {
     /// Lease.
     package func serveMetrics(at address: MetricsAddress, statusPage: Bool = false) async {
         let board: StatusPageState? = statusPage ? StatusPageState() : nil
-        let group = MultiThreadedEventLoopGroup.singleton
-        let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
+        let server = MetricsServer(address: address, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             KubernetesMetrics.text(
                 of: self.statuses.observed(self.supervisor.resources),

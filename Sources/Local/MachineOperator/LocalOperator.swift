@@ -143,7 +143,7 @@ package final class LocalOperator: Sendable {
                 tasks.addTask { await self.watchWorkers() }
                 tasks.addTask { await LocalOperator.runOnOwnThread { await self.writeHeartbeat() } }
                 if let address = configuration.metricsAddress {
-                    tasks.addTask { await self.serveMetrics(at: address, since: start, group) }
+                    tasks.addTask { await self.serveMetrics(at: address, since: start) }
                 }
                 try await tasks.waitForAll()
             }
@@ -152,14 +152,10 @@ package final class LocalOperator: Sendable {
         }
     }
 
-    private func serveMetrics(
-        at address: MetricsAddress,
-        since start: Timestamp,
-        _ group: MultiThreadedEventLoopGroup
-    ) async {
+    private func serveMetrics(at address: MetricsAddress, since start: Timestamp) async {
         let board: StatusPageState? =
             configuration.servesStatusPage ? StatusPageState(eventsSince: start) : nil
-        let server = MetricsServer(address: address, group: group, logger: logger, board: board) {
+        let server = MetricsServer(address: address, logger: logger, board: board) {
             () throws(OperatorError) -> String in
             try self.directory.metrics(self.currentReport(), logger: self.logger)
         }

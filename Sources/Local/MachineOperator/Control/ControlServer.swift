@@ -6,7 +6,6 @@ import DiskIO
 import Logging
 import NIOCore
 import NIOPosix
-import OperatorMetrics
 import ProcessesAndFiles
 import TLS
 

@@ -1,6 +1,6 @@
-import Agent
 import ArgumentParser
 import ClusterAPI
+import HTTPServer
 import KubernetesAPI
 import KubernetesRuntime
 import Libc

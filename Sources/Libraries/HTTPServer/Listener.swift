@@ -3,28 +3,28 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
-import TLS
+package import TLS
 
 package struct ListenError: Error, Sendable, CustomStringConvertible {
     package let description: String
 }
 
 /// Accepts HTTP/1 connections for one service.
-final class Listener: Sendable {
+package final class Listener: Sendable {
     /// Dedicated, so that probes get a response however busy the process is.
     private static let loop = MultiThreadedEventLoopGroup(numberOfThreads: 1)
 
-    let port: Int
+    package let port: Int
     private let channel: any Channel
     private let clients: Clients
 
-    /// - Parameter host: A numeric address; nil for every IPv4 and IPv6 address.
-    init(
+    /// - Parameter host: A name or an address; nil for every IPv4 and IPv6 address.
+    package init(
         host: String?,
         port: Int,
-        tls: TLSContext?,
-        service: Service,
-        onError: @escaping @Sendable (String) -> Void
+        tls: TLSContext? = nil,
+        service: HTTPService,
+        onError: @escaping @Sendable (String) -> Void = { _ in }
     ) throws(ListenError) {
         let action = "cannot listen on \(host ?? "*"):\(port)"
         guard UInt16(exactly: port) != nil else {
@@ -33,11 +33,23 @@ final class Listener: Sendable {
         let clients = Clients()
         let bootstrap = ServerBootstrap(group: Self.loop)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelInitializer { channel in
+                // Without a pause, a process that is out of descriptors would spin on accept.
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(AcceptBackoffHandler())
+                }
+            }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelInitializer { channel in
-                guard clients.admit(channel) else {
+                guard clients.admit(channel, to: service) else {
                     onError("port \(port) has too many connections")
                     return channel.close()
+                }
+                if let lifetime = service.connectionLifetime {
+                    let end = channel.eventLoop.scheduleTask(in: lifetime) {
+                        channel.close(promise: nil)
+                    }
+                    channel.closeFuture.whenComplete { _ in end.cancel() }
                 }
                 return channel.eventLoop.makeCompletedFuture {
                     let pipeline = channel.pipeline.syncOperations
@@ -59,7 +71,7 @@ final class Listener: Sendable {
             }
         }
         do {
-            channel = try bind(host ?? "::")
+            channel = try host.map { try bootstrap.bind(host: $0, port: port).wait() } ?? bind("::")
         } catch {
             throw ListenError(description: "\(action): \(plainMessage(of: error))")
         }
@@ -67,24 +79,32 @@ final class Listener: Sendable {
         self.port = channel.localAddress?.port ?? port
     }
 
-    func stop() {
+    /// Returns once the socket has failed, or a cancellation of the task has closed it.
+    package func waitUntilClosed() async throws {
+        defer { stop() }
+        try await withTaskCancellationHandler {
+            try await channel.closeFuture.get()
+        } onCancel: {
+            stop()
+        }
+    }
+
+    package func stop() {
         channel.close(promise: nil)
         channel.closeFuture.whenComplete { [clients] _ in clients.closeAll() }
     }
 }
 
 private final class Clients: Sendable {
-    private static let limit = 64
-
     /// Oldest first.
     private let all = Mutex<[(channel: any Channel, isAuthenticated: Bool)]>([])
 
-    /// At the limit the oldest unauthenticated client is dropped, so that idle connections cannot
-    /// lock out the operator or fail a liveness probe.
-    func admit(_ channel: any Channel) -> Bool {
+    func admit(_ channel: any Channel, to service: HTTPService) -> Bool {
         let known = all.withLock { $0 }
-        if known.count >= Self.limit {
-            guard let oldest = known.first(where: { !$0.isAuthenticated }) else { return false }
+        if known.count >= service.connectionLimit {
+            guard service.dropsOldestClient,
+                let oldest = known.first(where: { !$0.isAuthenticated })
+            else { return false }
             remove(oldest.channel)
             oldest.channel.close(promise: nil)
         }

@@ -40,11 +40,15 @@ package final class MutualTLSServer: Sendable {
             throw ListenError(description: "cannot load the server's certificates: \(error)")
         }
         // Longer than the 118 s for which libcurl reuses an idle connection.
-        let service = Service(method: .POST, bodyLimit: Self.bodyLimit, timeout: .seconds(150)) {
-            path,
-            body,
-            response in
-            response.completeWithTask { await handler(path, body) }
+        let service = HTTPService(
+            methods: [.POST],
+            bodyLimit: Self.bodyLimit,
+            timeout: .seconds(150)
+        ) { path, body, response in
+            response.completeWithTask {
+                let (status, bytes) = await handler(path, body)
+                return HTTPService.Response(status: .init(statusCode: status), body: bytes)
+            }
         }
         listener = try Listener(
             host: host,

@@ -2,23 +2,12 @@ import NIOCore
 import NIOHTTP1
 import TLS
 
-struct Service: Sendable {
-    typealias Response = (status: Int, body: [UInt8])
-
-    let method: HTTPMethod
-    let bodyLimit: Int
-    /// How long a client may take to send a request, or to read its response.
-    let timeout: TimeAmount
-    /// Called on the event loop, and must not block.
-    let respond: @Sendable (_ path: String, _ body: [UInt8], EventLoopPromise<Response>) -> Void
-}
-
 /// Collects the requests of one connection, and writes the service's responses.
 final class RequestHandler: ChannelInboundHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    private let service: Service
+    private let service: HTTPService
     private let onHandshake: () -> Void
     private let onError: (TLSError) -> Void
     /// Nil between requests, and after a refusal.
@@ -27,7 +16,7 @@ final class RequestHandler: ChannelInboundHandler {
     private var timer: Scheduled<Void>?
 
     init(
-        _ service: Service,
+        _ service: HTTPService,
         onHandshake: @escaping () -> Void,
         onError: @escaping (TLSError) -> Void
     ) {
@@ -59,14 +48,19 @@ final class RequestHandler: ChannelInboundHandler {
     }
 
     private func begin(_ request: HTTPRequestHead, _ context: ChannelHandlerContext) {
-        guard request.method == service.method else {
-            return refuse(405, "use \(service.method.rawValue)", context)
+        func refuse(_ status: HTTPResponseStatus, _ message: String) {
+            let response = HTTPService.Response(status, "\(message)\n")
+            send(response, to: request, keepAlive: false, context)
+        }
+        guard service.methods.contains(request.method) else {
+            let methods = service.methods.map(\.rawValue).joined(separator: " or ")
+            return refuse(.methodNotAllowed, "use \(methods)")
         }
         guard !request.headers.contains(name: "transfer-encoding"),
             let count = Int(request.headers.first(name: "content-length") ?? "0")
-        else { return refuse(411, "the request needs a valid Content-Length", context) }
+        else { return refuse(.lengthRequired, "the request needs a valid Content-Length") }
         guard count <= service.bodyLimit else {
-            return refuse(413, "the request body exceeds \(service.bodyLimit) bytes", context)
+            return refuse(.payloadTooLarge, "the request body exceeds \(service.bodyLimit) bytes")
         }
         head = request
         body.reserveCapacity(count)
@@ -83,32 +77,36 @@ final class RequestHandler: ChannelInboundHandler {
         let received = body
         (head, body) = (nil, [])
         timer?.cancel()
-        let promise = context.eventLoop.makePromise(of: Service.Response.self)
+        let promise = context.eventLoop.makePromise(of: HTTPService.Response.self)
         promise.futureResult.assumeIsolated().whenSuccess { response in
-            self.send(response, keepAlive: request.isKeepAlive, context)
+            let closes = response.headers.first(name: "connection") == "close"
+            self.send(response, to: request, keepAlive: request.isKeepAlive && !closes, context)
         }
         service.respond(request.uri, received, promise)
     }
 
-    private func refuse(_ status: Int, _ message: String, _ context: ChannelHandlerContext) {
-        send((status, Array("\(message)\n".utf8)), keepAlive: false, context)
-    }
-
     private func send(
-        _ response: Service.Response,
+        _ response: HTTPService.Response,
+        to request: HTTPRequestHead,
         keepAlive: Bool,
         _ context: ChannelHandlerContext
     ) {
         guard context.channel.isActive else { return }
         startTimer(context)
-        var start = HTTPResponseHead(version: .http1_1, status: .init(statusCode: response.status))
-        start.headers.add(name: "Content-Length", value: "\(response.body.count)")
-        if !keepAlive { start.headers.add(name: "Connection", value: "close") }
+        var headers = response.headers
+        headers.add(name: "Content-Length", value: "\(response.body.count)")
+        if !keepAlive { headers.replaceOrAdd(name: "Connection", value: "close") }
+        // NIO delivers the next request at `.end`. Writing that only once the body is sent keeps a
+        // client that does not read from piling up responses.
+        let sent = context.eventLoop.makePromise(of: Void.self)
+        sent.futureResult.assumeIsolated().whenComplete { _ in
+            guard keepAlive else { return context.close(promise: nil) }
+            context.writeAndFlush(self.wrapOutboundOut(.end(nil)), promise: nil)
+        }
+        let start = HTTPResponseHead(version: .http1_1, status: response.status, headers: headers)
         context.write(wrapOutboundOut(.head(start)), promise: nil)
-        let bytes = ByteBuffer(bytes: response.body)
-        context.write(wrapOutboundOut(.body(.byteBuffer(bytes))), promise: nil)
-        let sent = context.writeAndFlush(wrapOutboundOut(.end(nil)))
-        if !keepAlive { sent.assumeIsolated().whenComplete { _ in context.close(promise: nil) } }
+        let bytes = ByteBuffer(bytes: request.method == .HEAD ? [] : response.body)
+        context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(bytes))), promise: sent)
     }
 
     private func startTimer(_ context: ChannelHandlerContext) {

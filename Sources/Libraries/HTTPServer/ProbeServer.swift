@@ -20,32 +20,23 @@ package final class ProbeServer: Sendable {
         checks: [String: @Sendable () -> Bool],
         onDemand: [String: OnDemandCheck] = [:]
     ) throws(ListenError) {
-        let service = Service(method: .GET, bodyLimit: 0, timeout: .seconds(5)) {
-            path,
-            _,
-            response in
+        let service = HTTPService(methods: [.GET], timeout: .seconds(5)) { path, _, response in
             if let check = onDemand[path] {
                 let result = check.result(on: response.futureResult.eventLoop)
                 result.whenSuccess { response.succeed(ProbeServer.response(passed: $0)) }
             } else if let check = checks[path] {
                 response.succeed(ProbeServer.response(passed: check()))
             } else {
-                response.succeed((404, Array("not found\n".utf8)))
+                response.succeed(HTTPService.Response(.notFound, "not found\n"))
             }
         }
-        listener = try Listener(
-            host: host,
-            port: port,
-            tls: nil,
-            service: service,
-            onError: onError
-        )
+        listener = try Listener(host: host, port: port, service: service, onError: onError)
         self.port = listener.port
     }
 
     package func stop() { listener.stop() }
 
-    private static func response(passed: Bool) -> Service.Response {
-        passed ? (200, Array("ok\n".utf8)) : (503, Array("check failed\n".utf8))
+    private static func response(passed: Bool) -> HTTPService.Response {
+        passed ? .init(.ok, "ok\n") : .init(.serviceUnavailable, "check failed\n")
     }
 }
