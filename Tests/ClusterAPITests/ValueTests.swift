@@ -79,6 +79,7 @@ import Testing
             ("1m1ms", .milliseconds(60_001), "1m1ms"), ("2us5ns", .nanoseconds(2005), "2us5ns"),
             ("0.5d", .seconds(43_200), "12h"), ("30s1m", .seconds(90), "1m30s"),
             ("+1.s1s", .seconds(2), "2s"), ("5\u{B5}s", .microseconds(5), "5us"),
+            (".25h", .seconds(900), "15m"), ("1.000000001s", .nanoseconds(1_000_000_001), "1s1ns"),
         ] as [(String, Duration, String)]
     )
     func `a duration is parsed exactly and printed in canonical form`(
@@ -95,7 +96,8 @@ import Testing
     @Test(
         arguments: [
             "", "5", "s", "-1s", "+", "1 s", "1s ", "1y", "1.5ns", "1..5s",
-            "300000d", "1h30", "ms", "99999999999999999999s", "1M",
+            "300000d", "1h30", "ms", "99999999999999999999s", "1M", ".s", "1s+1s",
+            "9223372036854775807ns1ns",
         ]
     )
     func `a malformed duration is rejected`(text: String) {

@@ -317,11 +317,20 @@ import Testing
     @Test(
         arguments: [
             ("0", 0), ("5s", 5_000_000_000), ("100ms", 100_000_000), ("1h30m", 5_400_000_000_000),
-            ("1.5s", 1_500_000_000),
+            ("1.5s", 1_500_000_000), ("+5s", 5_000_000_000), ("5\u{3BC}s", 5000), ("1.5ns", 1),
+            ("0.33333333333333333333s", 333_333_333), ("4466.846h", 16_080_645_600_000_000),
         ] as [(String, Int64)]
     )
     func `durations are parsed in Go's syntax`(text: String, nanoseconds: Int64) throws {
         let settings = try settings(["--grpc-keepalive-timeout=\(text)"])
         #expect(settings.keepaliveTimeoutNanoseconds == nanoseconds)
+    }
+
+    @Test(arguments: ["7d", "5", "-1s", "1.2.3s", "2562048h"])
+    func `a duration that is malformed, negative, too long or in days is refused`(text: String) {
+        let error = #expect(throws: Fatal.self) {
+            try settings(["--grpc-keepalive-timeout=\(text)"])
+        }
+        #expect(error?.description.contains("a duration such as") == true)
     }
 }

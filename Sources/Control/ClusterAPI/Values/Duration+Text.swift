@@ -1,48 +1,20 @@
-/// Durations as Go reads them, plus days: `100ms`, `1h30m`, `7d`, `1.5s`. The units are
-/// `d h m s ms us ns`, in any order; `µs` means `us`.
+import Encoding
+
 extension Duration {
     package static let expectation = "a duration such as 100ms, 30s, 1h30m or 7d"
 
     static let missingUnitHint = "; the number needs a unit: ms, s, m, h or d"
 
-    private static let units: [(suffix: String, nanoseconds: Int64)] = [
-        ("d", 86_400_000_000_000), ("h", 3_600_000_000_000), ("m", 60_000_000_000),
-        ("s", 1_000_000_000), ("ms", 1_000_000), ("us", 1000), ("ns", 1),
-    ]
-
-    /// Reads a duration exactly, down to the nanosecond; negative ones are refused.
+    /// Reads `DurationSyntax` exactly, down to the nanosecond.
     package init(parsing text: String) throws(ValueError) {
-        let total = try Duration.nanoseconds(parsing: text)
-        self = .nanoseconds(total)
-    }
-
-    private static func nanoseconds(parsing text: String) throws(ValueError) -> Int64 {
-        var rest = text.hasPrefix("+") ? String(text.dropFirst()) : text
-        if rest == "0" { return 0 }
-        var total: Int64 = 0
-        guard !rest.isEmpty else { throw ValueError(expected: expectation) }
-        while !rest.isEmpty {
-            guard let first = rest.utf8.first, first != UInt8(ascii: "-"),
-                first != UInt8(ascii: "+"), let decimal = Decimal(prefixOf: rest)
-            else { throw ValueError(expected: expectation) }
-            let suffix = decimal.rest.prefix { !$0.isNumber && $0 != "." }
-            // Go accepts both the micro sign and the Greek letter.
-            let name = suffix == "\u{B5}s" || suffix == "\u{3BC}s" ? "us" : String(suffix)
-            guard let unit = units.firstIndex(where: { $0.suffix == name }) else {
-                let isBare = decimal.rest.isEmpty
-                throw ValueError(expected: expectation, hint: isBare ? missingUnitHint : "")
-            }
-            guard let part = decimal.scaled(by: units[unit].nanoseconds, tens: 0) else {
-                throw ValueError(expected: "a whole number of nanoseconds below 292 years")
-            }
-            let (sum, overflow) = total.addingReportingOverflow(part)
-            guard !overflow else {
-                throw ValueError(expected: "a whole number of nanoseconds below 292 years")
-            }
-            total = sum
-            rest = String(decimal.rest.dropFirst(suffix.count))
+        do {
+            self = .nanoseconds(try DurationSyntax.nanoseconds(text, roundsDown: false))
+        } catch .outOfRange {
+            throw ValueError(expected: "a whole number of nanoseconds below 292 years")
+        } catch {
+            let hint = error == .missingUnit ? Self.missingUnitHint : ""
+            throw ValueError(expected: Self.expectation, hint: hint)
         }
-        return total
     }
 
     /// Exact to the nanosecond and readable by `init(parsing:)`: `1h30m`, `100ms`, `0s`.
@@ -52,12 +24,12 @@ extension Duration {
         var rest = seconds
         guard seconds >= 0, nanoseconds >= 0 else { return "-" + (Duration.zero - self).text }
         var parts = ""
-        for unit in Duration.units where unit.nanoseconds >= 1_000_000_000 {
+        for unit in DurationSyntax.units where unit.nanoseconds >= 1_000_000_000 {
             let size = unit.nanoseconds / 1_000_000_000
             if rest / size > 0 { parts += "\(rest / size)\(unit.suffix)" }
             rest %= size
         }
-        for unit in Duration.units where unit.nanoseconds < 1_000_000_000 {
+        for unit in DurationSyntax.units where unit.nanoseconds < 1_000_000_000 {
             let count = nanoseconds / unit.nanoseconds
             if count > 0 { parts += "\(count)\(unit.suffix)" }
             nanoseconds %= unit.nanoseconds

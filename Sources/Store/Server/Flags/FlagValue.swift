@@ -1,3 +1,4 @@
+import Encoding
 import GRPC
 
 /// Parsers for flag values in Go's syntax.
@@ -29,24 +30,9 @@ enum FlagValue {
     /// Go's duration notation in nanoseconds: `0`, `300ms`, `1.5h`, `1h30m`; nil when malformed,
     /// negative or longer than 292 years.
     static func nanoseconds(_ text: String) -> Int64? {
-        if text == "0" { return 0 }
-        guard !text.isEmpty else { return nil }
-        var rest = Substring(text)
-        var total = 0.0
-        while !rest.isEmpty {
-            let digits = rest.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-            rest = rest.dropFirst(digits.count)
-            let unit = rest.prefix { !($0.isNumber || $0 == ".") }
-            rest = rest.dropFirst(unit.count)
-            guard let number = Double(digits), let scale = units[String(unit)] else { return nil }
-            total += number * scale
-        }
-        return Int64(exactly: total.rounded())
+        // Go has no days.
+        text.contains("d") ? nil : try? DurationSyntax.nanoseconds(text, roundsDown: true)
     }
-
-    private static let units: [String: Double] = [
-        "ns": 1, "us": 1e3, "µs": 1e3, "ms": 1e6, "s": 1e9, "m": 60e9, "h": 3_600e9,
-    ]
 
     /// Nil if the value is valid for its kind; otherwise a description of the expected syntax.
     static func mismatch(_ text: String, _ kind: Flag.Kind) -> String? {
