@@ -230,7 +230,6 @@ final class GCSCredentials {
     }
 
     private func base64URL(_ bytes: [UInt8]) -> String {
-        let text = Data(bytes).base64EncodedString().filter { $0 != "=" }
-        return text.replacing("+", with: "-").replacing("/", with: "_")
+        Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
     }
 }

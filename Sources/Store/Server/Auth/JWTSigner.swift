@@ -88,14 +88,11 @@ final class JWTSigner: @unchecked Sendable {  // the OpenSSL key is immutable
     }
 
     private static func encode(_ bytes: [UInt8]) -> String {
-        translate(Base64.encode(bytes)[...], ["+": "-", "/": "_"])
+        Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
     }
 
+    /// Foundation decodes only the standard alphabet.
     private static func decode(_ text: Substring) -> [UInt8]? {
-        Base64.decode(translate(text, ["-": "+", "_": "/"]))
-    }
-
-    private static func translate(_ text: Substring, _ table: [Character: Character]) -> String {
-        String(text.map { table[$0] ?? $0 })
+        Base64.decode(String(text.map { $0 == "-" ? "+" : $0 == "_" ? "/" : $0 }))
     }
 }
