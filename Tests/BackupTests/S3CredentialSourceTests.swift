@@ -186,7 +186,11 @@ import Testing
             let found = try Self.containerURL(full: url)
             #expect(found == url)
         }
-        for url in ["http://agent.invalid/a", "http://127.0.0.1.invalid/a", "127.0.0.1/a"] {
+        let refused = [
+            "http://agent.invalid/a", "http://127.0.0.1.invalid/a", "127.0.0.1/a",
+            "http://127.0.0.1:80@agent.invalid/a", "http://agent.invalid\\@127.0.0.1/a",
+        ]
+        for url in refused {
             #expect(throws: StoreError.self) { try Self.containerURL(full: url) }
         }
     }

@@ -63,6 +63,19 @@ import Testing
         #expect(text.hasSuffix("481cb0ed49804a0cc8bbb67de7055748e4d6d5802d56d8767bd6195a24111fcd"))
     }
 
+    @Test(arguments: [
+        ("http://h:80/a", "h"), ("http://h:443", "h:443"), ("https://A_b:9000/a", "A_b:9000"),
+        ("https://[::1]:443/a", "[::1]"), ("http://[::1]:9000", "[::1]:9000"),
+    ])
+    func `the signed host omits only its scheme's default port`(url: String, host: String) {
+        let keys = S3Credentials.ResolvedCredentials(accessKey: "a", secretKey: "b")
+        let signer = SignatureV4(keys: keys, region: "r")
+        let time = Timestamp(seconds: 0)
+        let signed = signer.signed(HTTPRequest(.get, url), payloadHash: "", at: time)
+        let header = signed.headers.first { $0.name == "Host" }
+        #expect(header?.value == host)
+    }
+
     @Test func `the domain of an AWS endpoint follows the region's partition`() {
         #expect(awsEndpoint(of: "s3", in: "eu-west-1") == "https://s3.eu-west-1.amazonaws.com")
         #expect(awsEndpoint(of: "s3", in: "cn-north-1").hasSuffix(".amazonaws.com.cn"))

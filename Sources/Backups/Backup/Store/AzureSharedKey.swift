@@ -35,7 +35,9 @@ package struct AzureSharedKey {
         for (name, value) in headers.sorted(by: { $0.key < $1.key }) where name.hasPrefix("x-ms-") {
             lines.append("\(name):\(value)")
         }
-        lines.append("/\(account)\(URLParts(request.url).path)")
+        // libcurl refuses a malformed URL, with the reason.
+        let path = URLComponents(string: request.url)?.percentEncodedPath ?? ""
+        lines.append("/\(account)\(path)")
         lines += query.sorted { $0.name < $1.name }.map { "\($0.name.lowercased()):\($0.value)" }
         let signature = hmacSHA256(of: Array(lines.joined(separator: "\n").utf8), key: key)
         return "SharedKey \(account):\(Data(signature).base64EncodedString())"

@@ -1,3 +1,5 @@
+import FoundationEssentials
+
 /// The URL at which ECS or EKS serves a container's credentials.
 package struct ContainerEndpoint {
     package let url: String
@@ -18,8 +20,9 @@ package struct ContainerEndpoint {
             return ContainerEndpoint(url: "http://\(ecsHost)\(slash)\(path)")
         }
         guard let url = variable("AWS_CONTAINER_CREDENTIALS_FULL_URI") else { return nil }
-        let parts = URLParts(url)
-        guard parts.scheme == "https" || (parts.scheme == "http" && isLocal(parts.host)) else {
+        guard let parts = URLComponents(string: url), let scheme = parts.scheme?.lowercased(),
+            scheme == "https" || (scheme == "http" && isLocal(parts))
+        else {
             throw StoreError(
                 .misconfigured,
                 "AWS_CONTAINER_CREDENTIALS_FULL_URI is not a permitted credentials endpoint",
@@ -29,7 +32,9 @@ package struct ContainerEndpoint {
         return ContainerEndpoint(url: url)
     }
 
-    private static func isLocal(_ host: String) -> Bool {
+    private static func isLocal(_ url: URLComponents) -> Bool {
+        // With a user, parsers can disagree about where the host starts.
+        guard url.user == nil, let host = url.encodedHost else { return false }
         if localHosts.contains(host.lowercased()) { return true }
         let octets = host.split(separator: ".", omittingEmptySubsequences: false)
         return octets.count == 4 && octets[0] == "127" && octets.allSatisfy { UInt8($0) != nil }

@@ -167,7 +167,8 @@ package final class GCSStore: ObjectStore {
         }
         guard response.isSuccess else { throw uploadFailure(response, name) }
         guard let session = response.headers["location"],
-            ["https", URLParts(endpoint).scheme].contains(URLParts(session).scheme)
+            let scheme = URLComponents(string: session)?.scheme?.lowercased(),
+            scheme == "https" || endpoint.lowercased().hasPrefix("\(scheme):")
         else {
             throw StoreError(.damaged, "\(place)/\(name): the response has no usable upload URL")
         }

@@ -127,8 +127,7 @@ final class S3Client {
         let base = withoutTrailingSlashes(endpoint)
         let path = name == nil ? "" : "/\(percentEncoded(key, keeping: "/"))"
         guard configuration.isVirtualHost else { return "\(base)/\(percentEncoded(bucket))\(path)" }
-        let parts = URLParts(base)
-        let root = "\(parts.scheme)://\(bucket).\(parts.authority)\(parts.path)"
+        let root = base.replacing("://", with: "://\(bucket).", maxReplacements: 1)
         return path.isEmpty ? "\(root)/" : root + path
     }
 

@@ -28,10 +28,13 @@ package struct SignatureV4 {
         payloadHash: String,
         at time: Timestamp
     ) -> HTTPRequest {
-        let url = URLParts(request.url)
+        // libcurl refuses a malformed URL, with the reason.
+        guard let url = URLComponents(string: request.url) else { return request }
+        let isDefaultPort = url.port == (url.scheme?.lowercased() == "https" ? 443 : 80)
+        let port = isDefaultPort ? "" : url.port.map { ":\($0)" } ?? ""
         let date = Timestamp(seconds: time.seconds).description.filter { $0 != "-" && $0 != ":" }
         var request = request
-        request.headers.append((name: "Host", value: url.hostHeader))
+        request.headers.append((name: "Host", value: (url.encodedHost ?? "") + port))
         request.headers.append((name: "x-amz-content-sha256", value: payloadHash))
         request.headers.append((name: "x-amz-date", value: date))
         if let token = keys.token {
@@ -47,8 +50,8 @@ package struct SignatureV4 {
         let names: String = headers.map { $0.key }.joined(separator: ";")
         let lines: String = headers.map { "\($0.key):\($0.value)\n" }.joined()
         let canonicalRequest: [String] = [
-            request.method.rawValue, url.path.isEmpty ? "/" : url.path,
-            SignatureV4.canonicalQuery(url.query), lines, names, payloadHash,
+            request.method.rawValue, url.path.isEmpty ? "/" : url.percentEncodedPath,
+            SignatureV4.canonicalQuery(url.percentEncodedQuery ?? ""), lines, names, payloadHash,
         ]
         let digest = SHA256.hash(data: Array(canonicalRequest.joined(separator: "\n").utf8))
 
