@@ -164,6 +164,8 @@ private func isWanted(_ program: String) -> Bool {
     @Test(arguments: [
         ("http://127.0.0.1:2379", "127.0.0.1", 2379), ("localhost", "localhost", 2379),
         ("[::1]:42", "::1", 42), ("HTTP://h:1/", "h", 1), ("http://[::1]", "::1", 2379),
+        ("https://A_b.svc./", "A_b.svc.", 2379), ("[fe80::1%eth0]:1", "fe80::1%eth0", 1),
+        ("http://[fe80::1%25eth0]:1", "fe80::1%eth0", 1),
     ])
     func `endpoints in common forms are parsed into host and port`(
         text: String,
@@ -175,7 +177,11 @@ private func isWanted(_ program: String) -> Bool {
         #expect(endpoint.port == port)
     }
 
-    @Test(arguments: ["unix://h:1", "h:0", "h:65536", "h:x", ":1", "", "[::1:2", "http://h/x:1"])
+    @Test(arguments: [
+        "unix://h:1", "h:0", "h:65536", "h:x", ":1", "", "[::1:2", "http://h/x:1", "http://h:",
+        "h:99999999999999999999", "[::1]x:1", "[]:1", "http://user:secret@h:1", "http://h:1?x",
+        "http://[h:1",
+    ])
     func `a malformed endpoint is rejected`(text: String) {
         #expect(throws: EtcdEndpoint.Malformed.self) { try EtcdEndpoint(text) }
     }
