@@ -130,7 +130,7 @@ let control: [Target] = [
             nioPosix,
         ]
     ),
-    .target(name: "ClusterAPI", dependencies: ["Encoding"]),
+    .target(name: "ClusterAPI", dependencies: ["Encoding", "Libc"]),
     .target(name: "Controller", dependencies: ["ClusterAPI", "ClusterModel", logging]),
     .target(
         name: "OperatorMetrics",
@@ -139,7 +139,7 @@ let control: [Target] = [
             "Prometheus", "StatusPage", nioCore, nioHTTP1, logging,
         ]
     ),
-    .target(name: "ClusterModel", dependencies: ["ClusterAPI", "Cryptography"]),
+    .target(name: "ClusterModel", dependencies: ["ClusterAPI", "Cryptography", "Encoding"]),
     .target(name: "Rules", dependencies: ["ClusterAPI", "ClusterModel"]),
     .target(name: "StatusPage", dependencies: ["ClusterAPI", "ClusterModel"]),
 ]

@@ -7,6 +7,7 @@ import Testing
         ("FD00:0000:0:1:0:0:0:0A", "fd00:0:0:1::a"), ("1:0:0:2:3:0:0:4", "1::2:3:0:0:4"),
         ("1:2:3:4:5:6:0:8", "1:2:3:4:5:6:0:8"), ("fd00::", "fd00::"), ("localhost", "localhost"),
         ("DB-1.Example.com", "db-1.example.com"), ("3f2a9c", "3f2a9c"),
+        ("::ffff:a00:1", "::ffff:a00:1"), ("::1:2", "::1:2"),
     ])
     func `an address has one canonical spelling and matches the CRD pattern`(
         given: String,
@@ -26,7 +27,10 @@ import Testing
         #expect(error?.hint.contains(hint) == true)
     }
 
-    @Test(arguments: ["", "1::2::3", ":::1", "[::1", "1:2:3", "::+1", "10.0.0", "+1.2.3.4", "a..b"])
+    @Test(arguments: [
+        "", "1::2::3", ":::1", "[::1", "1:2:3", "::+1", "10.0.0", "+1.2.3.4", "a..b",
+        "::ffff:10.0.0.1", "::1\0x", "fd00::1%eth0", "::00001", "010.0.0.1",
+    ])
     func `a malformed address is refused`(given: String) {
         #expect(!TextRule.address.accepts(given))
     }

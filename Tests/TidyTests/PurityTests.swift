@@ -91,6 +91,18 @@ import Testing
         }
     }
 
+    @Test(arguments: pure)
+    func `a side-effect-free target imports the C library only in listed files`(target: String)
+        throws
+    {
+        // These call `inet_pton` and guard memory.
+        let listed = ["/NetworkAddress.swift", "/Guarded.swift"]
+        for file in try SourceTree.swift(of: target)
+        where !listed.contains(where: { file.path.hasSuffix($0) }) {
+            #expect(Set(file.imports).isDisjoint(with: ["Glibc", "Libc"]), "\(file.path)")
+        }
+    }
+
     @Test(arguments: deterministic)
     func `a simulator target imports no module for I/O, clocks or randomness`(target: String) throws
     {
@@ -164,7 +176,7 @@ import Testing
         "MultiThreadedEventLoopGroup", "NIODeadline", "NIOThreadPool", "SuspendingClock",
         "SystemRandomNumberGenerator", "Thread", "UUID", "arc4random", "clock_gettime", "getrandom",
         "gettimeofday", "nanosleep", "pthread_create", "randomUID", "secureRandomBytes", "usleep",
-        "wallNanoseconds",
+        "wallNanoseconds", "drand48", "getentropy", "rand", "timespec_get",
     ]
 
     /// Names that injected clocks and generators have too, each with the form of its real use.
@@ -178,6 +190,7 @@ import Testing
         calls["shuffle"] = #/\.shuffle\(\)/#
         calls["shuffled"] = #/\.shuffled\(\)/#
         calls["sleep"] = #/Task\.sleep|[^.\w]sleep\(for:/#
+        calls["time"] = #/[^.\w]time\((?:nil\)|&)/#
         calls["wallNow"] = #/[^.\w]wallNow\(|now: wallNow/#
         return calls
     }

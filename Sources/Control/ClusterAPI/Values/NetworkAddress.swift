@@ -1,3 +1,5 @@
+import Libc
+
 /// A host that members can listen on and advertise: an IPv4 or IPv6 address, or a host name.
 package struct NetworkAddress: Hashable, Sendable {
     /// The canonical form (lower case, no brackets, IPv6 per RFC 5952), so that respelling an
@@ -79,32 +81,18 @@ package struct NetworkAddress: Hashable, Sendable {
 
     /// The eight groups of an IPv6 address, with or without brackets.
     private static func ipv6Groups(_ text: String) -> [UInt16]? {
-        func read(_ part: Substring) -> [UInt16]? {
-            if part.isEmpty { return [] }
-            var groups: [UInt16] = []
-            for word in part.split(separator: ":", omittingEmptySubsequences: false) {
-                guard word.count <= 4, word.allSatisfy(\.isHexDigit),
-                    let group = UInt16(word, radix: 16)
-                else { return nil }
-                groups.append(group)
-            }
-            return groups
-        }
         var bare = text[...]
         if bare.hasPrefix("["), bare.hasSuffix("]") { bare = bare.dropFirst().dropLast() }
-        guard let gap = bare.firstRange(of: "::") else {
-            guard let groups = read(bare), groups.count == 8 else { return nil }
-            return groups
-        }
-        guard let head = read(bare[..<gap.lowerBound]), let tail = read(bare[gap.upperBound...])
+        var groups = [UInt16](repeating: 0, count: 8)
+        // The CRD's pattern allows no IPv4 suffix.
+        guard bare.allSatisfy({ $0.isHexDigit || $0 == ":" }),
+            unsafe inet_pton(AF_INET6, String(bare), &groups) == 1
         else { return nil }
-        let missing = 8 - head.count - tail.count
-        guard missing > 0 else { return nil }
-        let zeros = [UInt16](repeating: 0, count: missing)
-        return head + zeros + tail
+        return groups.map { UInt16(bigEndian: $0) }
     }
 
-    /// Writes `::` for the first of the longest runs of two or more zero groups.
+    /// Writes `::` for the first of the longest runs of two or more zero groups. `inet_ntop` would
+    /// end some addresses in IPv4 notation.
     private static func shortest(_ groups: [UInt16]) -> String {
         var gap = 0..<0
         for start in groups.indices {

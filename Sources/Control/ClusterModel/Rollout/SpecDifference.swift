@@ -1,4 +1,5 @@
 package import ClusterAPI
+import Encoding
 
 /// A field that differs between two specs of one cluster.
 package struct SpecDifference: Hashable, Sendable, Codable {
@@ -74,13 +75,7 @@ package struct SpecDifference: Hashable, Sendable, Codable {
     private static func shown(_ text: String, of field: SchemaField<EtcdCluster>) -> String {
         // These may hold a token.
         if ["env", "sidecars"].contains(field.name), text != "absent" { return "(not shown)" }
-        guard field.path.names.last == "url", let scheme = text.firstRange(of: "://") else {
-            return text
-        }
-        let rest = text[scheme.upperBound...].prefix { $0 != "?" && $0 != "#" }
-        let host = rest.prefix { $0 != "/" }
-        let user = host.lastIndex(of: "@").map { host.index(after: $0) } ?? host.startIndex
-        return "\(text[..<scheme.upperBound])\(rest[user...])"
+        return field.path.names.last == "url" ? text.withoutURLSecrets : text
     }
 
     private static func text(
