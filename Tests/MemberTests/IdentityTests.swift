@@ -94,6 +94,7 @@ import Testing
         ("a=http://h", "URL address does not have the form \"host:port\": http://h"),
         ("a=http://h:1/x", "URL must not contain a path: http://h:1/x"),
         ("a=http://[::1]", "URL address does not have the form \"host:port\": http://[::1]"),
+        ("a=http://[:1", "URL address does not have the form \"host:port\": http://[:1"),
         ("a=http://h:1,b=http://h:1", "member exists with identical ID"),
         ("a=http://h:1,a=http://h:2,b=http://h:2", "has duplicate url"),
     ])

@@ -151,7 +151,8 @@ private func padded(_ number: Int64, _ width: Int) -> String {
     return (number < 0 ? "-" : "") + zeros + digits
 }
 
-/// A scanner for the fields of an RFC 3339 timestamp.
+/// A scanner for the fields of an RFC 3339 timestamp. `Date.ISO8601FormatStyle` would read
+/// 30 February as a day in March, ignore trailing text, and round the nanoseconds.
 private struct DigitReader {
     private var rest: Substring.UTF8View
 

@@ -64,7 +64,8 @@ struct ClusterURL: Hashable, Sendable {
     }
 
     /// Whether `text` is `host:port`, with an IPv6 host in brackets. As in Go, the port must be all
-    /// digits but may be empty or out of range.
+    /// digits but may be empty or out of range. `URLComponents` accepts hosts that Go refuses,
+    /// such as `[`.
     private static func isHostAndPort(_ text: Substring) -> Bool {
         guard let colon = text.lastIndex(of: ":") else { return false }
         let host = text[..<colon]
