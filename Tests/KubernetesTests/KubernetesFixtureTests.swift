@@ -132,6 +132,42 @@ import Testing
         }
     }
 
+    /// Otherwise the next rollout would restart members whose settings it does not change.
+    @Test func `the previous release's members have the flags and image hash of this one`()
+        async throws
+    {
+        let objects = try await read("objects.json", of: Self.previous)["items"].items
+        let stored = try #require(objects.first { $0.name == "secure-record" })
+        let file = try #require(stored["data", "cluster.json"].stringValue)
+        var record = try StateFile.decode(ClusterRecord.self, from: Array(file.utf8))
+        let images = ImageStore(image: "release:1")
+        let pinned = try images.pin(images.path(for: record.accepted.spec))
+        record.beginRollout(
+            to: record.accepted,
+            program: pinned.program,
+            sha256: pinned.sha256,
+            trustHash: record.members.first?.launch?.tls?.trustHash
+        )
+        #expect(record.members.count == 3)
+        for member in record.members {
+            let wanted = try #require(record.wantedLaunch(of: member))
+            #expect(wanted == member.launch)
+        }
+    }
+
+    /// With another digest, the operator would send the files again in every reconcile.
+    @Test func `the previous release's agent reports the digest that its certificate files have`()
+        async throws
+    {
+        let exchanges = try await read("messages.json", of: Self.previous)
+        let order = try parse(exchanges["order-replaceCertificates-200", "request"].stringValue)
+        let sent = order["order", "replaceCertificates", "files"]
+        let files = try JSON.decode([CertificateFile].self, from: sent.json.utf8)
+        let report = try parse(exchanges["observe-200", "response"].stringValue)
+        let digest = AgentReport.CertificateFiles.digest(of: files)
+        #expect(digest == report["certificates", "digest"].stringValue)
+    }
+
     @Test func `an agent that reports no release is above the floor if it writes users`()
         async throws
     {

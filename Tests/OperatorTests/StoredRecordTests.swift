@@ -113,6 +113,27 @@ import Testing
         }
     }
 
+    /// Otherwise the next rollout would restart members whose settings it does not change.
+    @Test(arguments: ["plain", "encrypted", "secure"])
+    func `the members of 0.5.0 have the flags of this release`(name: String) async throws {
+        let file = "state/clusters/default/\(name)/cluster.json"
+        let directory = try await unpackRelease("5f462170", only: [file])
+        defer { directory.remove() }
+        let stored = try readFile("\(directory.path)/\(file)")
+        var record = try StateFile.decode(ClusterRecord.self, from: stored)
+        let launch = try #require(record.members.first?.launch)
+        record.beginRollout(
+            to: record.accepted,
+            program: launch.program,
+            sha256: launch.sha256,
+            trustHash: launch.tls?.trustHash
+        )
+        for member in record.members {
+            let wanted = try #require(record.wantedLaunch(of: member))
+            #expect(wanted == member.launch)
+        }
+    }
+
     private func checkRoundTrip<Value: Codable>(_ type: Value.Type, at path: String) throws {
         let stored = try readFile(path)
         let value = try StateFile.decode(type, from: stored)
