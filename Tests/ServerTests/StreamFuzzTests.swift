@@ -65,7 +65,7 @@ import Testing
             memberID: MemberID(rawValue: .max),
             clusterID: ClusterID(rawValue: 1)
         )
-        #expect(Identity(json: identity.json)?.memberID == identity.memberID)
+        #expect(Identity(json: identity.json) == identity)
         Fuzz.run(seed, rounds: 5000) { generator in
             let bytes = mutation.apply(to: Array(identity.json.utf8), &generator)
             guard let read = Identity(json: String(decoding: bytes, as: UTF8.self)) else { return }

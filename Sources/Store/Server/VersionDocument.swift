@@ -1,3 +1,4 @@
+import FoundationEssentials
 package import Member
 
 /// The `/version` response on both ports: `{"etcdserver":"3.5.0","etcdcluster":"3.5.0"}`. From 3.6
@@ -14,13 +15,19 @@ package enum VersionDocument {
 
     /// The `etcdcluster` of a peer's response; nil while it is undecided.
     package static func clusterVersion(in body: [UInt8]) -> ServerVersion? {
-        JSONText.plainString("etcdcluster", in: String(decoding: body, as: UTF8.self))
-            .flatMap { ServerVersion($0) }
+        fields(in: body)?.etcdcluster.flatMap { ServerVersion($0) }
     }
 
     /// The `etcdserver` of a peer's response.
     package static func serverVersion(in body: [UInt8]) -> ServerVersion? {
-        JSONText.plainString("etcdserver", in: String(decoding: body, as: UTF8.self))
-            .flatMap { ServerVersion($0) }
+        fields(in: body)?.etcdserver.flatMap { ServerVersion($0) }
+    }
+
+    private struct Fields: Decodable {
+        let etcdserver, etcdcluster: String?
+    }
+
+    private static func fields(in body: [UInt8]) -> Fields? {
+        try? JSONDecoder().decode(Fields.self, from: Data(body))
     }
 }

@@ -1,4 +1,5 @@
 package import EtcdProto
+import FoundationEssentials
 
 /// The contents of `identity.json`, a readable copy of the WAL metadata that identifies the
 /// directory's member. For example:
@@ -15,16 +16,14 @@ package struct Identity: Hashable, Sendable {
     }
 
     package init?(json: String) {
-        guard let member = JSONText.plainString("member_id", in: json),
-            let memberID = MemberID(hex: member),
-            let cluster = JSONText.plainString("cluster_id", in: json),
-            let clusterID = ClusterID(hex: cluster)
+        struct Fields: Decodable { let name, memberId, clusterId: String? }
+        let decoder = JSONDecoder()
+        decoder.keyDecodingStrategy = .convertFromSnakeCase
+        guard let fields = try? decoder.decode(Fields.self, from: Data(json.utf8)),
+            let memberID = fields.memberId.flatMap({ MemberID(hex: $0) }),
+            let clusterID = fields.clusterId.flatMap({ ClusterID(hex: $0) })
         else { return nil }
-        self.init(
-            name: JSONText.plainString("name", in: json) ?? "",
-            memberID: memberID,
-            clusterID: clusterID
-        )
+        self.init(name: fields.name ?? "", memberID: memberID, clusterID: clusterID)
     }
 
     /// `auth` is for `predatesAuth`, here and in 0.5.0: without it, a member refuses to start on
@@ -34,9 +33,10 @@ package struct Identity: Hashable, Sendable {
             + "\"cluster_id\":\"\(clusterID)\",\"auth\":\"supported\"}"
     }
 
-    /// Whether a release without authentication wrote this text.
+    /// Whether a release without authentication wrote this text. The key counts in a damaged file
+    /// too, or a salvage would replay writes that were denied.
     static func predatesAuth(json: String) -> Bool {
-        JSONText.plainString("auth", in: json) == nil
+        json.firstRange(of: #""auth":"#) == nil
     }
 
     /// Compares only the IDs, because names may change.

@@ -1,6 +1,7 @@
-/// Minimal JSON helpers. A member's few small documents do not need an encoder.
+/// For JSON that is put together as text, to keep its keys in order.
 package enum JSONText {
-    /// A quoted and escaped JSON string.
+    /// A quoted and escaped JSON string. A token's signature covers these bytes, and `JSONEncoder`
+    /// escapes some control characters differently.
     package static func string(_ text: String) -> String {
         var out = "\""
         for scalar in text.unicodeScalars {
@@ -17,13 +18,5 @@ package enum JSONText {
             }
         }
         return out + "\""
-    }
-
-    /// The string value of a key in a flat document. Escapes are not supported, so use it only for
-    /// our own documents of numbers, names and versions.
-    package static func plainString(_ key: String, in document: String) -> String? {
-        let text = document.filter { $0 != " " && $0 != "\n" && $0 != "\t" && $0 != "\r" }
-        guard let start = text.firstRange(of: "\"\(key)\":\"") else { return nil }
-        return String(text[start.upperBound...].prefix { $0 != "\"" && $0 != "\\" })
     }
 }
