@@ -207,7 +207,7 @@ let kubernetes: [Target] = [
     ),
     .target(
         name: "KubernetesAPI",
-        dependencies: ["ClusterAPI", "Encoding", "Essentials", logging]
+        dependencies: ["ClusterAPI", "Essentials", logging]
     ),
     .target(
         name: "KubernetesModel",

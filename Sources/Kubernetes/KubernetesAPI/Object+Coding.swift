@@ -1,5 +1,4 @@
 package import ClusterAPI
-import Encoding
 
 extension Object {
     package init(_ tree: FieldTree) {
@@ -33,31 +32,14 @@ extension Object {
     }
 
     package init(json: [UInt8]) throws {
-        try self.init(JSONValue(parsing: json, maxDepth: 256))
-    }
-
-    private init(_ value: JSONValue) throws {
-        switch value {
-        case .null: self = .null
-        case .bool(let flag): self = .bool(flag)
-        case .text(let text): self = .string(text)
-        case .number(let number):
-            self = Int64(exactly: number).map(Object.integer) ?? .number("\(Double(number))")
-        case .otherNumber(let text):
-            guard let number = Double(text), number.isFinite else {
-                throw JSONError(offset: 0, reason: "the number \(text) is out of range")
-            }
-            self =
-                (Int64(text) ?? Int64(exactly: number)).map(Object.integer) ?? .number("\(number)")
-        case .list(let items): self = .list(try items.map { try Object($0) })
-        case .object(let fields):
-            var map = [String: Object](minimumCapacity: fields.count)
-            for field in fields { map[field.name] = try Object(field.value) }
-            self = .map(map)
-        }
+        var reader = JSONReader(json)
+        self = try reader.document()
     }
 
     /// Compact JSON with sorted keys, so equal objects give equal text.
+    ///
+    /// A Pod's fingerprint hashes these bytes. `JSONEncoder` escapes line breaks and tabs
+    /// differently, which would recreate Pods.
     package var json: String {
         switch self {
         case .null: return "null"

@@ -1,4 +1,3 @@
-package import Encoding
 package import EtcdProto
 package import Keyspace
 
@@ -45,20 +44,27 @@ package struct PeerHash: Hashable, Sendable {
 
     /// etcd 3.5.1 omits the member ID and the hashed revision.
     package init(json bytes: [UInt8]) throws(JSONError) {
-        let value = try JSONValue(parsingObject: bytes)
-        let header = value["header"] ?? .object([])
-        clusterID = ClusterID(rawValue: try header.number("cluster_id"))
-        memberID = MemberID(rawValue: try header.number("member_id"))
-        revision = try header.signed("revision")
-        term = try header.number("raft_term")
-        guard let sum = UInt32(exactly: try value.number("hash")) else {
-            throw JSONError(offset: 0, reason: "hash is not a 32-bit number")
-        }
+        let fields = try decodeJSON(Fields.self, from: bytes)
+        clusterID = ClusterID(rawValue: fields.header?.clusterId ?? 0)
+        memberID = MemberID(rawValue: fields.header?.memberId ?? 0)
+        revision = fields.header?.revision ?? 0
+        term = fields.header?.raftTerm ?? 0
         hash = KeyspaceHash(
-            hash: sum,
-            compactRevision: try value.signed("compact_revision"),
-            hashedRevision: try value.signed("hash_revision")
+            hash: fields.hash ?? 0,
+            compactRevision: fields.compactRevision ?? 0,
+            hashedRevision: fields.hashRevision ?? 0
         )
+    }
+
+    private struct Fields: Decodable {
+        struct Header: Decodable {
+            let clusterId, memberId, raftTerm: UInt64?
+            let revision: Int64?
+        }
+
+        let header: Header?
+        let hash: UInt32?
+        let compactRevision, hashRevision: Int64?
     }
 }
 
@@ -71,21 +77,13 @@ extension PeerHash {
     }
 
     package static func revision(inQuestion bytes: [UInt8]) throws(JSONError) -> Int64 {
-        try JSONValue(parsingObject: bytes).signed("revision")
+        struct Request: Decodable { let revision: Int64? }
+        return try decodeJSON(Request.self, from: bytes).revision ?? 0
     }
 }
 
 extension JSONWriter {
     fileprivate mutating func fieldUnlessZero(_ name: String, _ number: some FixedWidthInteger) {
         if number != 0 { field(name, number) }
-    }
-}
-
-extension JSONValue {
-    fileprivate init(parsingObject bytes: [UInt8]) throws(JSONError) {
-        self = try JSONValue(parsing: bytes)
-        guard case .object = self else {
-            throw JSONError(offset: 0, reason: "expected an object")
-        }
     }
 }

@@ -1,5 +1,3 @@
-import Encoding
-
 /// The cluster's downgrade state: the `downgrade` record of the `cluster` bucket.
 package struct Downgrade: Hashable, Sendable {
     package let isEnabled: Bool
@@ -17,8 +15,18 @@ extension Downgrade {
     }
 
     init(json bytes: [UInt8]) throws(JSONError) {
-        let value = try JSONValue(parsing: bytes)
-        target = try value.text("target-version")
-        isEnabled = try value.flag("enabled")
+        let fields = try decodeJSON(Fields.self, from: bytes)
+        target = fields.target ?? ""
+        isEnabled = fields.enabled ?? false
+    }
+
+    private struct Fields: Decodable {
+        let target: String?
+        let enabled: Bool?
+
+        enum CodingKeys: String, CodingKey {
+            case target = "target-version"
+            case enabled
+        }
     }
 }

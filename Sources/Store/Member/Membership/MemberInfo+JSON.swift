@@ -1,7 +1,17 @@
-package import Encoding
 import EtcdProto
 
 extension MemberInfo {
+    /// A member as Go encodes it. An absent field has its zero value.
+    struct Fields: Decodable {
+        let id: UInt64?
+        let peerURLs: [String]?
+        let isLearner: Bool?
+        let name: String?
+        let clientURLs: [String]?
+        /// Only in the context of a conf change.
+        let isPromote: Bool?
+    }
+
     /// The member as the `members` bucket and bootstrap entries hold it.
     package var json: [UInt8] {
         var writer = JSONWriter()
@@ -11,19 +21,12 @@ extension MemberInfo {
 
     /// Unknown fields are ignored.
     package init(json bytes: [UInt8]) throws(JSONError) {
-        try self.init(JSONValue(parsing: bytes))
+        self.init(try decodeJSON(Fields.self, from: bytes))
     }
 
     /// Parses the response of a peer's `/members` endpoint.
     package static func list(json bytes: [UInt8]) throws(JSONError) -> [MemberInfo] {
-        switch try JSONValue(parsing: bytes) {
-        case .null: return []
-        case .list(let items):
-            var members: [MemberInfo] = []
-            for item in items { members.append(try MemberInfo(item)) }
-            return members
-        default: throw JSONError(offset: 0, reason: "expected a list of members")
-        }
+        try decodeJSON([Fields]?.self, from: bytes)?.map { MemberInfo($0) } ?? []
     }
 
     /// Encodes the response of the `/members` endpoint, in the given order.
@@ -32,16 +35,13 @@ extension MemberInfo {
         return [UInt8(ascii: "[")] + Array(items) + [UInt8(ascii: "]")]
     }
 
-    init(_ value: JSONValue) throws(JSONError) {
-        guard case .object = value else {
-            throw JSONError(offset: 0, reason: "a member is not an object")
-        }
+    init(_ fields: Fields) {
         self.init(
-            id: MemberID(rawValue: try value.number("id")),
-            peerURLs: try value.texts("peerURLs"),
-            isLearner: try value.flag("isLearner"),
-            name: try value.text("name"),
-            clientURLs: try value.texts("clientURLs")
+            id: MemberID(rawValue: fields.id ?? 0),
+            peerURLs: fields.peerURLs ?? [],
+            isLearner: fields.isLearner ?? false,
+            name: fields.name ?? "",
+            clientURLs: fields.clientURLs ?? []
         )
     }
 
@@ -63,9 +63,8 @@ struct MemberAttributes: Hashable, Sendable {
 
 extension MemberAttributes {
     init(json bytes: [UInt8]) throws(JSONError) {
-        let value = try JSONValue(parsing: bytes)
-        name = try value.text("name")
-        clientURLs = try value.texts("clientURLs")
+        let member = try MemberInfo(json: bytes)
+        self.init(name: member.name, clientURLs: member.clientURLs)
     }
 }
 

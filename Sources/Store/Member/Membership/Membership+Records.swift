@@ -1,4 +1,3 @@
-import Encoding
 import EtcdProto
 package import Keyspace
 import Raft
@@ -181,16 +180,19 @@ extension ConfState {
     }
 
     init(json bytes: [UInt8]) throws(JSONError) {
-        let value = try JSONValue(parsing: bytes)
-        func nodes(_ name: String) throws(JSONError) -> [NodeID] {
-            try value.numbers(name).map { NodeID(rawValue: $0) }
-        }
+        let fields = try decodeJSON(Fields.self, from: bytes)
+        func nodes(_ ids: [UInt64]?) -> [NodeID] { ids?.map { NodeID(rawValue: $0) } ?? [] }
         self.init(
-            voters: try nodes("voters"),
-            learners: try nodes("learners"),
-            votersOutgoing: try nodes("voters_outgoing"),
-            learnersNext: try nodes("learners_next"),
-            autoLeave: try value.flag("auto_leave")
+            voters: nodes(fields.voters),
+            learners: nodes(fields.learners),
+            votersOutgoing: nodes(fields.votersOutgoing),
+            learnersNext: nodes(fields.learnersNext),
+            autoLeave: fields.autoLeave ?? false
         )
+    }
+
+    private struct Fields: Decodable {
+        let voters, learners, votersOutgoing, learnersNext: [UInt64]?
+        let autoLeave: Bool?
     }
 }

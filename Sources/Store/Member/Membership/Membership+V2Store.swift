@@ -1,4 +1,3 @@
-package import Encoding
 import EtcdProto
 
 // The members in the form of etcd's old v2 store, which is what `Snapshot.Data` of a message to a
@@ -35,26 +34,25 @@ extension Membership {
 
     /// Parses a v2 store written by etcd 3.4 to 3.6, ignoring everything but the membership.
     package init(v2Store bytes: [UInt8]) throws(JSONError) {
-        let root = try JSONValue(parsing: bytes)["Root"]
-        guard let cluster = try root?.child("0") else {
-            throw JSONError(offset: 0, reason: "v2 store has no directory /0")
+        guard let cluster = try V2Node.root(in: bytes)?["0"] else {
+            throw JSONError(reason: "v2 store has no directory /0")
         }
         var members: [MemberInfo] = []
-        for (name, node) in try cluster.child("members")?.children() ?? [] {
+        for (name, node) in cluster["members"]?.sorted ?? [] {
             let id = try Membership.id(name)
             guard !members.contains(where: { $0.id == id }) else {
-                throw JSONError(offset: 0, reason: "duplicate member \(id)")
+                throw JSONError(reason: "duplicate member \(id)")
             }
             members.append(try MemberInfo(id: id, v2Node: node))
         }
         self.init(members: members)
-        for (name, _) in try cluster.child("removed_members")?.children() ?? [] {
+        for (name, _) in cluster["removed_members"]?.sorted ?? [] {
             let id = try Membership.id(name)
             if !isRemoved(id) { markRemoved(id) }
         }
-        if let text = try cluster.child("version")?.text("Value") {
-            guard let version = ServerVersion(text) else {
-                throw JSONError(offset: 0, reason: "invalid cluster version")
+        if let node = cluster["version"] {
+            guard let version = ServerVersion(node.value ?? "") else {
+                throw JSONError(reason: "invalid cluster version")
             }
             setClusterVersion(version)
         }
@@ -62,19 +60,15 @@ extension Membership {
 
     /// Whether the store has keys (under `/1`), or users or roles (under `/2`), of the v2 API.
     static func hasUserData(v2Store bytes: [UInt8]) throws(JSONError) -> Bool {
-        guard let root = try JSONValue(parsing: bytes)["Root"] else { return false }
-        if let keys = try root.child("1"), try !keys.children().isEmpty { return true }
-        guard let auth = try root.child("2") else { return false }
+        let root = try V2Node.root(in: bytes)
         // The directories of users and roles remain when they are empty.
-        for (_, node) in try auth.children() {
-            if try !node.children().isEmpty { return true }
-        }
-        return false
+        let hasUsers = root?["2"]?.sorted.contains { $0.value.hasChildren }
+        return root?["1"]?.hasChildren == true || hasUsers == true
     }
 
     private static func id(_ name: String) throws(JSONError) -> MemberID {
         guard let id = MemberID(hex: name) else {
-            throw JSONError(offset: 0, reason: "v2 node name is not a member ID")
+            throw JSONError(reason: "v2 node name is not a member ID")
         }
         return id
     }
@@ -95,38 +89,46 @@ extension MemberInfo {
         return writer.finished()
     }
 
-    fileprivate init(id: MemberID, v2Node node: JSONValue) throws(JSONError) {
-        guard let raft = try node.child("raftAttributes") else {
-            throw JSONError(offset: 0, reason: "member \(id) has no raftAttributes")
+    fileprivate init(id: MemberID, v2Node node: V2Node) throws(JSONError) {
+        guard let raft = node["raftAttributes"] else {
+            throw JSONError(reason: "member \(id) has no raftAttributes")
         }
-        let value = try JSONValue(parsing: Array(raft.text("Value").utf8))
-        var member = MemberInfo(
-            id: id,
-            peerURLs: try value.texts("peerURLs"),
-            isLearner: try value.flag("isLearner")
-        )
-        if let published = try node.child("attributes") {
-            let attributes = try MemberAttributes(json: Array(published.text("Value").utf8))
-            member.name = attributes.name
-            member.clientURLs = attributes.clientURLs
+        let stored = try MemberInfo(json: raft.bytes)
+        self.init(id: id, peerURLs: stored.peerURLs, isLearner: stored.isLearner)
+        if let published = node["attributes"] {
+            let attributes = try MemberAttributes(json: published.bytes)
+            name = attributes.name
+            clientURLs = attributes.clientURLs
         }
-        self = member
     }
 }
 
-extension JSONValue {
-    /// A directory's children by name; empty for a leaf.
-    fileprivate func children() throws(JSONError) -> [(name: String, value: JSONValue)] {
-        switch self["Children"] {
-        case nil: return []
-        case .object(let fields): return fields
-        default: throw JSONError(offset: 0, reason: "the children of a node are not an object")
-        }
+/// A node of a v2 store that is read.
+private struct V2Node: Decodable {
+    let value: String?
+    let children: [String: V2Node]?
+
+    enum CodingKeys: String, CodingKey {
+        case value = "Value"
+        case children = "Children"
     }
 
-    fileprivate func child(_ name: String) throws(JSONError) -> JSONValue? {
-        try children().last { $0.name == name }?.value
+    private struct Store: Decodable {
+        let root: V2Node?
+
+        enum CodingKeys: String, CodingKey { case root = "Root" }
     }
+
+    static func root(in bytes: [UInt8]) throws(JSONError) -> V2Node? {
+        try decodeJSON(Store.self, from: bytes).root
+    }
+
+    subscript(name: String) -> V2Node? { children?[name] }
+
+    var bytes: [UInt8] { Array((value ?? "").utf8) }
+    var hasChildren: Bool { children?.isEmpty == false }
+    /// The children, in the order of their names.
+    var sorted: [(key: String, value: V2Node)] { children?.sorted { $0.key < $1.key } ?? [] }
 }
 
 /// Builds a v2 store. Each leaf counts as one write.

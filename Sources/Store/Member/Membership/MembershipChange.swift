@@ -1,4 +1,3 @@
-import Encoding
 package import EtcdProto
 import Raft
 
@@ -49,37 +48,25 @@ extension MembershipChange {
 
     /// Decodes a conf change. Its context must describe the node that it names.
     init(_ change: ConfChange) throws(JSONError) {
-        switch change.kind {
-        case .removeNode:
+        guard change.kind != .removeNode else {
             self = .remove(change.node.member)
-        case .updateNode:
-            self = .update(
-                try MembershipChange.member(of: change, JSONValue(parsing: change.context))
-            )
-        case .addNode, .addLearnerNode:
-            let context = try JSONValue(parsing: change.context)
-            var member = try MembershipChange.member(of: change, context)
-            if try context.flag("isPromote") {
-                self = .promote(member.id)
-            } else {
-                member.isLearner = change.kind == .addLearnerNode
-                self = .add(member)
-            }
+            return
         }
-    }
-
-    private static func member(
-        of change: ConfChange,
-        _ context: JSONValue
-    ) throws(JSONError) -> MemberInfo {
-        let member = try MemberInfo(context)
+        let context = try decodeJSON(MemberInfo.Fields.self, from: change.context)
+        var member = MemberInfo(context)
         guard member.id.node == change.node else {
             throw JSONError(
-                offset: 0,
                 reason: "configuration change for node \(change.node) describes member \(member.id)"
             )
         }
-        return member
+        if change.kind == .updateNode {
+            self = .update(member)
+        } else if context.isPromote == true {
+            self = .promote(member.id)
+        } else {
+            member.isLearner = change.kind == .addLearnerNode
+            self = .add(member)
+        }
     }
 
     private static func context(_ member: MemberInfo, isPromote: Bool) -> [UInt8] {

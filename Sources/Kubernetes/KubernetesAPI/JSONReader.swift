@@ -1,30 +1,37 @@
-/// The parser behind `JSONValue`: strict RFC 8259, bounded in depth; its memory is bounded by the
-/// input's size.
+/// Parses strict RFC 8259 JSON into an `Object`, in memory that is bounded by the input's size.
+///
+/// The informers parse every watch event. `JSONDecoder` can only find a value's type by trying each
+/// one, which makes it many times slower.
 struct JSONReader {
-    private let bytes: [UInt8]
-    private var position = 0
-    private let maxDepth: Int
-
-    init(_ bytes: [UInt8], maxDepth: Int) {
-        self.bytes = bytes
-        self.maxDepth = maxDepth
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
     }
 
-    mutating func document() throws(JSONError) -> JSONValue {
+    /// Deeper nesting could overflow the stack.
+    private static let maxDepth = 256
+
+    private let bytes: [UInt8]
+    private var position = 0
+
+    init(_ bytes: [UInt8]) {
+        self.bytes = bytes
+    }
+
+    mutating func document() throws(Failure) -> Object {
         let value = try value(depth: 0)
         skipSpace()
         guard position == bytes.count else { throw error("unexpected data after the value") }
         return value
     }
 
-    private mutating func value(depth: Int) throws(JSONError) -> JSONValue {
-        guard depth < maxDepth else { throw error("nested too deeply") }
+    private mutating func value(depth: Int) throws(Failure) -> Object {
+        guard depth < Self.maxDepth else { throw error("nested too deeply") }
         skipSpace()
         guard let byte = peek else { throw error("a value was expected") }
         switch byte {
         case UInt8(ascii: "{"): return try object(depth: depth)
         case UInt8(ascii: "["): return try list(depth: depth)
-        case UInt8(ascii: "\""): return .text(try string())
+        case UInt8(ascii: "\""): return .string(try string())
         case UInt8(ascii: "t"): return try literal("true", .bool(true))
         case UInt8(ascii: "f"): return try literal("false", .bool(false))
         case UInt8(ascii: "n"): return try literal("null", .null)
@@ -33,11 +40,12 @@ struct JSONReader {
         }
     }
 
-    private mutating func object(depth: Int) throws(JSONError) -> JSONValue {
+    private mutating func object(depth: Int) throws(Failure) -> Object {
         position += 1
-        var fields: [(name: String, value: JSONValue)] = []
+        // A dictionary that grows key by key is slower.
+        var fields: [(String, Object)] = []
         skipSpace()
-        if take("}") { return .object([]) }
+        if take("}") { return .map([:]) }
         repeat {
             skipSpace()
             guard peek == UInt8(ascii: "\"") else { throw error("a name was expected") }
@@ -48,12 +56,12 @@ struct JSONReader {
             skipSpace()
         } while take(",")
         guard take("}") else { throw error("a comma or the end of the object was expected") }
-        return .object(fields)
+        return .map(Dictionary(fields) { _, last in last })
     }
 
-    private mutating func list(depth: Int) throws(JSONError) -> JSONValue {
+    private mutating func list(depth: Int) throws(Failure) -> Object {
         position += 1
-        var items: [JSONValue] = []
+        var items: [Object] = []
         skipSpace()
         if take("]") { return .list([]) }
         repeat {
@@ -64,39 +72,35 @@ struct JSONReader {
         return .list(items)
     }
 
-    private mutating func literal(
-        _ word: StaticString,
-        _ value: JSONValue
-    ) throws(JSONError) -> JSONValue {
+    private mutating func literal(_ word: StaticString, _ value: Object) throws(Failure) -> Object {
         let expected = Array(word.description.utf8)
         guard bytes[position...].starts(with: expected) else { throw error("invalid literal") }
         position += expected.count
         return value
     }
 
-    private mutating func number() throws(JSONError) -> JSONValue {
+    private mutating func number() throws(Failure) -> Object {
         let start = position
-        var isWhole = !take("-")
+        _ = take("-")
         let digits = position
         try skipDigits()
         if bytes[digits] == UInt8(ascii: "0"), position > digits + 1 {
             throw error("number has a leading zero")
         }
-        if take(".") {
-            isWhole = false
-            try skipDigits()
-        }
+        if take(".") { try skipDigits() }
         if take("e") || take("E") {
-            isWhole = false
             if !take("+") { _ = take("-") }
             try skipDigits()
         }
         let text = String(decoding: bytes[start..<position], as: UTF8.self)
-        if isWhole, let value = UInt64(text) { return .number(value) }
-        return .otherNumber(text)
+        if let whole = Int64(text) { return .integer(whole) }
+        guard let number = Double(text), number.isFinite else {
+            throw error("the number \(text) is out of range")
+        }
+        return Int64(exactly: number).map(Object.integer) ?? .number("\(number)")
     }
 
-    private mutating func string() throws(JSONError) -> String {
+    private mutating func string() throws(Failure) -> String {
         position += 1
         let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
         var content: [UInt8] = []
@@ -115,7 +119,7 @@ struct JSONReader {
         }
     }
 
-    private mutating func escape() throws(JSONError) -> [UInt8] {
+    private mutating func escape() throws(Failure) -> [UInt8] {
         guard let byte = peek else { throw error("unterminated string") }
         position += 1
         switch byte {
@@ -131,7 +135,7 @@ struct JSONReader {
     }
 
     /// The UTF-8 of `XXXX` or of a surrogate pair `XXXX\uXXXX`; a lone surrogate becomes U+FFFD.
-    private mutating func unicodeEscape() throws(JSONError) -> [UInt8] {
+    private mutating func unicodeEscape() throws(Failure) -> [UInt8] {
         let unit = try hexadecimalUnit()
         var value = UInt32(unit)
         if UTF16.isLeadSurrogate(unit), bytes[position...].starts(with: Array("\\u".utf8)) {
@@ -147,7 +151,7 @@ struct JSONReader {
         return Array(String(Character(Unicode.Scalar(value) ?? "\u{FFFD}")).utf8)
     }
 
-    private mutating func hexadecimalUnit() throws(JSONError) -> UInt16 {
+    private mutating func hexadecimalUnit() throws(Failure) -> UInt16 {
         let text = String(decoding: bytes[position...].prefix(4), as: UTF8.self)
         // The integer parser alone would accept a sign.
         guard text.count == 4, text.allSatisfy(\.isHexDigit), let unit = UInt16(text, radix: 16)
@@ -174,13 +178,13 @@ struct JSONReader {
         }
     }
 
-    private mutating func skipDigits() throws(JSONError) {
+    private mutating func skipDigits() throws(Failure) {
         let start = position
         while let byte = peek, (0x30...0x39).contains(byte) { position += 1 }
         guard position > start else { throw error("a digit was expected") }
     }
 
-    private func error(_ reason: String) -> JSONError {
-        JSONError(offset: position, reason: reason)
+    private func error(_ reason: String) -> Failure {
+        Failure(description: "bad JSON at byte \(position): \(reason)")
     }
 }
