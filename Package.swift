@@ -241,7 +241,7 @@ let kubernetes: [Target] = [
 let libraries: [Target] = [
     .target(name: "Cryptography", dependencies: ["CCryptography"]),
     .target(name: "DiskIO", dependencies: ["CWriteback", "Libc"]),
-    .target(name: "Encoding", dependencies: ["CChecksum"]),
+    .target(name: "Encoding", dependencies: ["CChecksum", "Essentials"]),
     .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
@@ -260,7 +260,7 @@ let libraries: [Target] = [
     .target(name: "PKI", dependencies: ["CTLS"]),
     .target(name: "Prometheus"),
     .target(name: "TLS", dependencies: ["CTLS", "Libc", nioCore, atomics, deques]),
-    .target(name: "YAML", dependencies: ["CLibYAML"]),
+    .target(name: "YAML", dependencies: ["CLibYAML", "Encoding"]),
 ]
 
 /// System libraries, and the C glue that Swift needs to call them.

@@ -83,7 +83,7 @@ import Testing
         throws
     {
         let banned = [
-            "Essentials", "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
+            "Foundation", "Dispatch", "NIOCore", "NIOPosix", "NIOHTTP1", "Logging",
             "Synchronization",
         ]
         for file in try SourceTree.swift(of: target) {

@@ -24,7 +24,7 @@ extension Node {
             let message = "the input is \(bytes.count) bytes; the limit is \(limits.maxBytes)"
             throw YAMLError(message, at: Mark(line: 1, column: 1))
         }
-        let text = SourceText.yaml(bytes)
+        let text = SourceText.yaml(try SourceText.utf8(bytes))
         try checkTagDirectives(text, limits.maxTagDirectives)
         var composer = Composer(events: EventReader(text), limits: limits)
         return try composer.documents()

@@ -1,5 +1,6 @@
 // The only file that calls libyaml. It wraps the parser and the emitter in Swift types.
 private import CLibYAML
+import Encoding
 
 struct ParseEvent {
     enum Kind {
@@ -94,30 +95,41 @@ struct ParseEvent {
     }
 
     private func problem() -> YAMLError {
-        let text = unsafe parser.pointee.problem.map { unsafe String(cString: $0) }
-        var message = text ?? "invalid YAML"
+        let problem = unsafe parser.pointee.problem.map { unsafe String(cString: $0) }
+        var message = problem ?? "invalid YAML"
         if unsafe parser.pointee.error == YAML_READER_ERROR {
             // The reader gives an offset in bytes instead of a mark.
             let offset = unsafe parser.pointee.problem_offset
+            if unsafe parser.pointee.problem_value == 0 {
+                message =
+                    "found a NUL byte, as in UTF-32 or in UTF-16 without a byte order mark; "
+                    + TextEncodingError.remedy
+            }
             return YAMLError(message, at: mark(ofByte: offset))
         }
         let position = unsafe Mark(parser.pointee.problem_mark)
-        if let plain = friendlyMessage(for: message, at: position) {
+        let lines = unsafe String(decoding: text, as: UTF8.self).lines(through: position.line)
+        if let cause = YAMLError(invisibleCharacterIn: lines) { return cause }
+        let line = lines.count == position.line ? lines[position.line - 1] : ""
+        if let plain = friendlyMessage(for: message, in: line, column: position.column) {
             return YAMLError(plain, at: position)
         }
         if let context = unsafe parser.pointee.context {
             let start = unsafe Mark(parser.pointee.context_mark)
             message += unsafe " (\(String(cString: context)) that began at \(start))"
         }
-        if line(at: position).contains("::") { message += "; write an IPv6 address in quotes" }
+        if line.contains("::") { message += "; write an IPv6 address in quotes" }
         return YAMLError(message, at: position)
     }
 
     /// Replaces libyaml's message for common mistakes with one that says how to fix them.
-    private func friendlyMessage(for problem: String, at mark: Mark) -> String? {
-        switch problem {
-        case "found character that cannot start any token" where isTab(at: mark):
+    private func friendlyMessage(for problem: String, in line: Substring, column: Int) -> String? {
+        let rest = line.unicodeScalars.dropFirst(column - 1)
+        return switch problem {
+        case "found character that cannot start any token" where rest.first == "\t":
             "found a tab; YAML is indented with spaces"
+        case "found character that cannot start any token" where rest.starts(with: ["`", "`", "`"]):
+            "found a Markdown code fence; remove the lines that start with ```"
         case "found character that cannot start any token":
             "a value that starts with @, % or ` needs quotes, as in \"@daily\""
         case "did not find expected alphabetic or numeric character":
@@ -129,17 +141,6 @@ struct ParseEvent {
             "unexpected ':'; check the indentation, or quote a string that contains ': '"
         default: nil
         }
-    }
-
-    private func isTab(at mark: Mark) -> Bool {
-        line(at: mark).unicodeScalars.dropFirst(mark.column - 1).first == "\t"
-    }
-
-    private func line(at mark: Mark) -> String {
-        let newline = UInt8(ascii: "\n")
-        let lines = unsafe text.split(separator: newline, omittingEmptySubsequences: false)
-        guard unsafe mark.line <= lines.count else { return "" }
-        return unsafe String(decoding: lines[mark.line - 1], as: UTF8.self)
     }
 
     private func mark(ofByte offset: Int) -> Mark {

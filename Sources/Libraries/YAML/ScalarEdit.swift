@@ -20,10 +20,10 @@ package struct ScalarEdit {
         inDocument document: Int = 0
     ) throws(YAMLError) {
         let before = try Node.parse(text)
-        let prefix = text.starts(with: SourceText.byteOrderMark) ? SourceText.byteOrderMark : []
-        var edited = Array(text.dropFirst(prefix.count))
-        let yaml = SourceText.yaml(text)
-        guard yaml.count == edited.count else {
+        var edited = try SourceText.utf8(text)
+        let byteOrderMark = text.dropLast(edited.count)
+        let yaml = SourceText.yaml(edited)
+        guard byteOrderMark + edited == text[...], yaml.count == edited.count else {
             throw YAMLError(
                 "the file is in UTF-16 or has several JSON objects in a row; edit the file by hand",
                 at: Mark(line: 1, column: 1)
@@ -36,7 +36,7 @@ package struct ScalarEdit {
         let change = try Editor(text: yaml, value: value)
             .change(documents[document], path[...], below: nil)
         edited.replaceSubrange(change.range, with: change.text.utf8)
-        edited.insert(contentsOf: prefix, at: 0)
+        edited.insert(contentsOf: byteOrderMark, at: 0)
         bytes = edited
         mark = try ScalarEdit.check(edited, before, path, value, document, change.mark)
     }

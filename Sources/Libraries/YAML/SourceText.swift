@@ -1,27 +1,28 @@
-/// Translates files that kubectl reads and libyaml does not: those with a byte order mark, in
-/// UTF-16, or in JSON that is not also YAML.
+import Encoding
+
+/// The text of a YAML or JSON file.
 package enum SourceText {
-    static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
+    /// For messages and searches, which must work on a file in any encoding.
+    package static func readable(_ bytes: [UInt8]) -> String {
+        (try? decodedText(bytes)) ?? String(decoding: bytes, as: UTF8.self)
+    }
 
     /// The text as UTF-8 without a byte order mark.
-    package static func utf8(_ bytes: [UInt8]) -> [UInt8] {
-        if bytes.starts(with: byteOrderMark) { return Array(bytes.dropFirst(3)) }
-        let isBigEndian = bytes.starts(with: [0xFE, 0xFF])
-        guard isBigEndian || bytes.starts(with: [0xFF, 0xFE]), bytes.count.isMultiple(of: 2)
-        else { return bytes }
-        let units = stride(from: 2, to: bytes.count, by: 2).map { index -> UInt16 in
-            let unit = UInt16(bytes[index]) << 8 | UInt16(bytes[index + 1])
-            return isBigEndian ? unit : unit.byteSwapped
+    static func utf8(_ bytes: [UInt8]) throws(YAMLError) -> [UInt8] {
+        do throws(TextEncodingError) {
+            return Array(try decodedText(bytes).utf8)
+        } catch {
+            throw YAMLError(
+                "found a character in another encoding than UTF-8; \(TextEncodingError.remedy)",
+                at: Mark(line: error.line, column: error.column)
+            )
         }
-        return Array(String(decoding: units, as: UTF16.self).utf8)
     }
 
-    /// The text for libyaml. A single JSON object keeps its length, so that it can be edited by
-    /// offset; several objects in a row become separate documents.
-    static func yaml(_ bytes: [UInt8]) -> [UInt8] {
-        let text = utf8(bytes)
-        return translated(json: text) ?? text
-    }
+    /// The text for libyaml, which reads neither JSON's surrogate pairs nor a series of objects. A
+    /// single object keeps its length, so that it can be edited by offset; several objects become
+    /// separate documents.
+    static func yaml(_ utf8: [UInt8]) -> [UInt8] { translated(json: utf8) ?? utf8 }
 
     /// Nil unless the text looks like a series of JSON objects.
     private static func translated(json text: [UInt8]) -> [UInt8]? {

@@ -35,16 +35,11 @@ package struct KeyRing: Sendable {
     private init(keys: [Key]) { self.keys = keys }
 
     package init(readingFrom path: String, on disk: any Disk) throws(StoreError) {
-        let text: String
-        do throws(DiskError) {
-            text = decodedText(try disk.read(path, maxSize: 64 << 10))
-        } catch {
-            throw StoreError(
-                .misconfigured,
-                error.description,
-                remedy: "check \(thisRuntime.field(KeyRing.field))"
-            )
-        }
+        let text = try disk.text(
+            at: path,
+            maxSize: 64 << 10,
+            remedy: "check \(thisRuntime.field(KeyRing.field))"
+        )
         let source = thisRuntime.secret(at: path, of: KeyRing.field)
         var keys: [Key] = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)

@@ -60,10 +60,21 @@ func ignoringBlanks(_ variable: @escaping (String) -> String?) -> (String) -> St
 extension Disk {
     /// The text of a file with keys or a token, without surrounding whitespace.
     func credentials(at path: String, remedy: String) throws(StoreError) -> String {
+        trimmed(try text(at: path, maxSize: 1 << 20, remedy: remedy))
+    }
+
+    /// - Parameter remedy: For a file that cannot be read.
+    func text(at path: String, maxSize: Int, remedy: String) throws(StoreError) -> String {
+        let bytes: [UInt8]
         do throws(DiskError) {
-            return trimmed(decodedText(try read(path, maxSize: 1 << 20)))
+            bytes = try read(path, maxSize: maxSize)
         } catch {
             throw StoreError(.misconfigured, error.description, remedy: remedy)
+        }
+        do throws(TextEncodingError) {
+            return try decodedText(bytes)
+        } catch {
+            throw StoreError(.misconfigured, "\(path): \(error)", remedy: TextEncodingError.remedy)
         }
     }
 }

@@ -3,7 +3,6 @@ package import ClusterAPI
 package import ClusterModel
 package import Controller
 import DiskIO
-import Encoding
 
 /// A cluster's `pki/` directory. Only its owner can read it.
 ///
@@ -46,10 +45,7 @@ package struct CertificateDirectory: CertificateStore, CertificateDelivery {
             throw OperatorError(.refused, "each entry of spec.tls.provided needs a directory")
         }
         func text(_ name: String) throws(OperatorError) -> String {
-            let bytes = try onDisk { () throws(DiskError) in
-                try disk.read("\(directory)/\(name)", maxSize: 1 << 20)
-            }
-            return decodedText(bytes)
+            try disk.readText("\(directory)/\(name)", maxSize: 1 << 20)
         }
         try checkSecret(directory + "/tls.key")
         return CertificateBundle(

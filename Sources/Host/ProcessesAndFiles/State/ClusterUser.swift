@@ -2,7 +2,6 @@ package import Adapters
 import ClusterAPI
 import ClusterModel
 package import Controller
-import DiskIO
 package import EtcdClient
 package import NIOCore
 import NIOPosix
@@ -35,7 +34,7 @@ extension ClusterDirectory {
 }
 
 func etcdUser(at path: String) throws(OperatorError) -> EtcdUser {
-    guard let user = etcdUser(inFile: try readSecret(path)) else {
+    guard let user = etcdUser(inFile: Array(try readSecret(path).utf8)) else {
         throw OperatorError(
             .refused,
             "the credentials file must contain one line with a user name and password",
@@ -44,12 +43,6 @@ func etcdUser(at path: String) throws(OperatorError) -> EtcdUser {
         )
     }
     return user
-}
-
-/// Reads a small file that only its owner may have access to.
-func readSecret(_ path: String) throws(OperatorError) -> [UInt8] {
-    try checkSecret(path)
-    return try onDisk { () throws(DiskError) in try FileDisk().read(path, maxSize: 64 << 10) }
 }
 
 extension EtcdMembers {

@@ -2,7 +2,6 @@ package import Adapters
 package import ClusterAPI
 package import Controller
 import DiskIO
-import Encoding
 import EtcdClient
 
 /// A cluster's `passwords` file, which holds its `RootUsers`. Only its owner can read it.
@@ -27,7 +26,7 @@ package struct PasswordFile: PasswordStore {
         guard let file = source.file else {
             throw OperatorError(.refused, "spec.auth.rootPassword needs a file")
         }
-        return decodedText(try readSecret(file))
+        return try readSecret(file)
     }
 
     package func credentials(inFile path: String) async throws(OperatorError) -> Account {

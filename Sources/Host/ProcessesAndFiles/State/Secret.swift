@@ -1,7 +1,27 @@
+import Adapters
 import ClusterAPI
 package import Controller
 import DiskIO
+import Encoding
 import Libc
+
+/// Reads a small file that only its owner may have access to.
+package func readSecret(_ path: String) throws(OperatorError) -> String {
+    try checkSecret(path)
+    return try FileDisk().readText(path, maxSize: 64 << 10)
+}
+
+extension Disk {
+    func readText(_ path: String, maxSize: Int) throws(OperatorError) -> String {
+        let bytes = try onDisk { () throws(DiskError) in try read(path, maxSize: maxSize) }
+        do throws(TextEncodingError) {
+            return try decodedText(bytes)
+        } catch {
+            let remedy = TextEncodingError.remedy
+            throw OperatorError(.refused, error.description, at: path, remedy: remedy)
+        }
+    }
+}
 
 /// Rejects a secret file that this process is about to read, if it is not private or was left to
 /// root. Wider permissions cannot mend that, because they are rejected too.

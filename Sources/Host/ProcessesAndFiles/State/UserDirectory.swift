@@ -3,7 +3,6 @@ package import ClusterAPI
 package import ClusterModel
 package import Controller
 import DiskIO
-import Encoding
 
 /// A cluster's `users/`, which only its owner can read:
 ///
@@ -23,7 +22,7 @@ package struct UserDirectory: UserStore {
         guard let file = user.spec.password.file else {
             throw OperatorError(.refused, "spec.password needs a file")
         }
-        return decodedText(try readSecret(file))
+        return try readSecret(file)
     }
 
     package func credentials(of user: UserResource) throws(OperatorError) -> UserCredentials? {

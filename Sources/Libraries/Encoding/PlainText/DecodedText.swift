@@ -1,3 +1,5 @@
+import Essentials
+
 /// The text without leading and trailing whitespace.
 package func trimmed(_ text: some StringProtocol) -> String {
     var result = String(text.drop { $0.isWhitespace })
@@ -5,17 +7,29 @@ package func trimmed(_ text: some StringProtocol) -> String {
     return result
 }
 
-/// The text of a file without its byte order mark. Windows PowerShell writes UTF-16.
-package func decodedText(_ bytes: [UInt8]) -> String {
-    let isLittleEndian = bytes.starts(with: [0xFF, 0xFE])
-    guard isLittleEndian || bytes.starts(with: [0xFE, 0xFF]) else {
-        let markSize = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
-        return String(decoding: bytes.dropFirst(markSize), as: UTF8.self)
+/// The text of a file in UTF-8, or in UTF-16 with a byte order mark, as Windows PowerShell writes
+/// it. Foundation reads and drops the mark. Only UTF-16's marks start with 0xFE or 0xFF.
+package func decodedText(_ bytes: [UInt8]) throws(TextEncodingError) -> String {
+    guard let text = String(bytes: bytes, encoding: (bytes.first ?? 0) < 0xFE ? .utf8 : .utf16)
+    else { throw TextEncodingError(in: bytes) }
+    return text
+}
+
+/// The first byte that is not UTF-8. It quotes nothing, because the file may hold a secret.
+package struct TextEncodingError: Error, Hashable, Sendable, CustomStringConvertible {
+    package static let remedy = "save the file as text in UTF-8"
+
+    package let line: Int
+    package let column: Int
+
+    package var description: String { "line \(line) is not UTF-8 text" }
+
+    fileprivate init(in bytes: [UInt8]) {
+        let repaired = String(decoding: bytes, as: UTF8.self).utf8
+        let valid = bytes.prefix(zip(bytes, repaired).prefix { $0 == $1 }.count)
+        let lines = String(decoding: valid, as: UTF8.self)
+            .split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        line = lines.count
+        column = 1 + (lines.last?.unicodeScalars.count ?? 0)
     }
-    var units: [UInt16] = []
-    for index in stride(from: 2, to: bytes.count - 1, by: 2) {
-        let unit = (UInt16(bytes[index]) << 8) | UInt16(bytes[index + 1])
-        units.append(isLittleEndian ? unit.byteSwapped : unit)
-    }
-    return String(decoding: units, as: UTF16.self)
 }

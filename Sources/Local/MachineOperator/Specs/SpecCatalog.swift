@@ -127,7 +127,7 @@ package struct SpecCatalog: Sendable {
         guard !formerUsers.isEmpty else { return [] }
         let broken = brokenFiles
         let doubtful = broken.compactMap { texts[$0] } + candidates.values.map(\.bytes)
-        let sources = doubtful.map { String(decoding: SourceText.utf8($0), as: UTF8.self) }
+        let sources = doubtful.map { SourceText.readable($0) }
         let withdrawn = formerUsers.filter { user, path in
             !broken.contains(path) && !sources.contains { $0.contains(user.name) }
         }

@@ -70,8 +70,12 @@ package struct SpecFile: Hashable, Sendable {
                     names.append(name)
                 }
             }
+            if !errors.isEmpty, let cause = YAMLError(invisibleCharacterIn: bytes) {
+                let text = SourceText.readable(bytes)
+                errors.insert(cause.described(in: path.escapingControls(), text: text), at: 0)
+            }
         } catch {
-            let text = String(decoding: SourceText.utf8(bytes), as: UTF8.self)
+            let text = SourceText.readable(bytes)
             let escaped = YAMLError(error.message.escapingControls(), at: error.mark)
             errors.append(escaped.described(in: path.escapingControls(), text: text))
             isManifest = text.contains(EtcdCluster.group) || text.contains(EtcdCluster.kind)

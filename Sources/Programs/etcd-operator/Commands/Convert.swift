@@ -116,7 +116,7 @@ struct Convert: ParsableCommand {
             let nodes = try Node.parse(bytes).filter { !$0.isNull }
             return nodes.flatMap { ManifestObject.all(in: FieldTree($0)).map(\.tree) }
         } catch {
-            let text = String(decoding: bytes, as: UTF8.self)
+            let text = SourceText.readable(bytes)
             throw CommandFailure(
                 .failed,
                 lines: error.described(in: source.path.escapingControls(), text: text)
