@@ -6,6 +6,10 @@ struct AWSProfile {
     /// Keyed by the lower-case name. Empty values are left out.
     private(set) var settings: [String: String] = [:]
 
+    private static let keySettings = [
+        "aws_access_key_id", "aws_secret_access_key", "aws_session_token", "aws_security_token",
+    ]
+
     /// Settings that select a source of credentials which is not implemented.
     private static let unsupportedSettings = [
         "role_arn", "sso_session", "sso_start_url", "sso_account_id", "credential_process",
@@ -31,7 +35,19 @@ struct AWSProfile {
         }
     }
 
-    var keys: S3Credentials.ResolvedCredentials? {
+    /// - Parameter source: The files, for the message about a quoted value. As in the AWS CLI, its
+    ///   quotes would be part of the key, and the store would only report a wrong signature.
+    func keys(in source: String) throws(StoreError) -> S3Credentials.ResolvedCredentials? {
+        for setting in AWSProfile.keySettings {
+            guard let value = settings[setting], value.first == value.last,
+                value.first == "\"" || value.first == "'"
+            else { continue }
+            throw StoreError(
+                .misconfigured,
+                "\(setting) of profile \(name) in \(source) is in quotes",
+                remedy: "remove the quotes"
+            )
+        }
         guard let accessKey = settings["aws_access_key_id"],
             let secretKey = settings["aws_secret_access_key"]
         else { return nil }

@@ -103,7 +103,7 @@ package final class S3Credentials {
             try disk.credentials(at: path, remedy: "check \(thisRuntime.field(Self.field))")
         )
         let source = thisRuntime.secret(at: path, of: Self.field)
-        guard let keys = profile.keys else { throw unusable(profile, in: source) }
+        guard let keys = try profile.keys(in: source) else { throw unusable(profile, in: source) }
         return keys
     }
 
@@ -141,18 +141,19 @@ package final class S3Credentials {
                 try disk.credentials(at: path, remedy: "make it readable for the operator's user")
             )
         }
+        let source = paths.joined(separator: " or ")
         if let role = profile.settings["role_arn"] {
             // Keys beside a role are only for assuming that role.
             if let path = profile.settings["web_identity_token_file"] {
                 let token = try disk.credentials(at: path, remedy: "check web_identity_token_file")
                 return try assume(role, token: token, from: path, region: region)
             }
-        } else if let keys = profile.keys {
+        } else if let keys = try profile.keys(in: source) {
             return keys
         }
         let isChosen = profileName != nil || profile.name != "default"
         guard isChosen || profile.hasAnyKey || profile.unsupportedSetting != nil else { return nil }
-        throw unusable(profile, in: paths.joined(separator: " or "))
+        throw unusable(profile, in: source)
     }
 
     private func fromContainer() throws(StoreError) -> ResolvedCredentials? {
