@@ -89,6 +89,20 @@ extension EndToEndTests {
             }
         }
 
+        @Test func `a user's password keeps a trailing space, and the status warns`() async throws {
+            let network = "{ basePort: \(RunningCluster.nextPort()) }"
+            let spec = try LoadedCluster.spec(.ours, 1, network, Self.fields)
+            let cluster = try await RunningCluster.start(spec: spec, inFolder: true)
+            let mail = Tenant("mail", cluster)
+            try await mail.declare(try mail.passwordField("supplied "))
+            #expect(try await mail.succeeds("get", "/mail/a", "--user=mail:supplied "))
+            try await eventually("the status warns of the space") {
+                let warnings = try cluster.status()["warnings"] as? [String] ?? []
+                return warnings.contains { $0.hasPrefix("the password of mail ends with a space") }
+            }
+            await cluster.stop()
+        }
+
         @Test
         func `members refuse the certificate of a deleted user, and one from before a rotation`()
             async throws

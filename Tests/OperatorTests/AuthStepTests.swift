@@ -151,6 +151,19 @@ import Testing
         }
     }
 
+    @Test func `trailing spaces stay part of the root password, and cause a warning`() async throws
+    {
+        let bench = try Bench()
+        bench.wantRoot("secret  \n")
+        await bench.run(.enableAuthentication)
+        #expect(bench.members.now.passwords["root"] == "secret  ")
+        let auth = try #require(await bench.observe())
+        #expect(auth.problem == nil && auth.outdatedUsers.isEmpty && auth.warnings.count == 1)
+        #expect(auth.warnings.first?.hasPrefix("the password of root ends with a space") == true)
+        bench.wantRoot("secret\n")
+        #expect(await bench.observe()?.warnings == [])
+    }
+
     @Test func `no root password is generated when the configured password file is unreadable`()
         async throws
     {

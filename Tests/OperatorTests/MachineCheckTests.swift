@@ -50,6 +50,34 @@ import Testing
         #expect(warnings.map(\.path) == Array(repeating: "spec.external.tls.keyFile", count: count))
     }
 
+    private static let passwordFiles: [([UInt8], String?)] = [
+        (Array("a b\r\n".utf8), nil),
+        ([0xFF, 0xFE, 0x61, 0, 0x0D, 0, 0x0A, 0], nil),
+        (Array("a \n".utf8), "the password of root ends with a space"),
+        ([0x61, 0xE9, 0x0A], "line 1 is not UTF-8 text"),
+    ]
+
+    @Test(arguments: passwordFiles)
+    func `a root password with trailing spaces or in another encoding causes a warning`(
+        bytes: [UInt8],
+        says: String?
+    ) throws {
+        let folder = try TemporaryDirectory("etcd-operator-password")
+        defer { folder.remove() }
+        let path = "\(folder.path)/root"
+        try Data(bytes).write(to: URL(fileURLWithPath: path))
+        try FileManager.default.setAttributes([.posixPermissions: 0o600], ofItemAtPath: path)
+        let spec = "tls: {mode: Auto}, auth: {enabled: true, rootPassword: {file: \(path)}}"
+        let warnings = try #require(file(spec).declarations.first).machineWarnings()
+        #expect(warnings.count == (says == nil ? 0 : 1), "\(warnings)")
+        if let says { #expect(warnings.first?.description.contains(says) == true, "\(warnings)") }
+    }
+
+    @Test func `a no-break space that changes a spec's structure is its first error`() {
+        let errors = file("replicas:\u{A0}3").errors
+        #expect(errors.first?.contains("a.yaml:4:17: error: found a no-break space") == true)
+    }
+
     @Test func `a spec that fits this machine has no warnings`() throws {
         let fitting = file(
             "engine: {type: etcd, etcd: {binary: sh}}, network: {address: localhost}, "

@@ -14,6 +14,7 @@ extension Observation {
                 )
             }
         }
+        warnings += auth?.warnings ?? []
         if let refusal = StandbyView(self)?.refusedRestore { warnings.append(refusal) }
         if case .read(let record) = record, let spent = record.spentRestoreWarning {
             warnings.append(spent)

@@ -9,6 +9,8 @@ package struct AuthObservation: Hashable, Sendable {
     package var isLockedOut = false
     /// Why a wanted password cannot take effect.
     package var problem: String?
+    /// About passwords that take effect, but may not be meant.
+    package var warnings: [String] = []
     /// Why no step can change authentication now.
     package var obstacle: String?
     /// The error of a step that failed moments ago. It is not retried at once, so that it cannot

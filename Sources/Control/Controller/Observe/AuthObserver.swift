@@ -97,6 +97,9 @@ package struct AuthObserver: Sendable {
             result.obstacle = error.description
         }
         if let problem { result.problem = problem }
+        result.warnings = (accounts?.known ?? []).compactMap {
+            Account.warning(about: $0.password, of: $0.name)
+        }
         if accounts == nil, problem != nil { result.obstacle = "waiting for usable passwords" }
         if let failure, now - failure.at < Self.checkInterval { result.failure = failure.message }
         return result

@@ -50,6 +50,13 @@ extension Account {
         return String(lines[0])
     }
 
+    /// Trailing spaces are part of a password, but cannot be seen and are rarely meant.
+    package static func warning(about password: String, of user: String) -> String? {
+        guard password.last?.isWhitespace == true else { return nil }
+        return "the password of \(user) ends with a space, which clients must send too; if that is "
+            + "a mistake, remove it from the password's file or Secret"
+    }
+
     /// 192 bits from the system's secure generator, in hexadecimal.
     package static func newPassword() -> String { randomUID() + randomUID() + randomUID() }
 

@@ -30,6 +30,8 @@ struct UserState {
     var statuses: [String: UserStatus] = [:]
     /// `UserReconciler.inherited` after that pass.
     var inherited: [String] = []
+    /// `UserReconciler.warnings` after that pass.
+    var warnings: [String] = []
     /// `UserReconciler.claimed` after that pass.
     var claimed: Set<String> = []
     var copies = CopyPass()
@@ -112,7 +114,9 @@ extension ClusterWorker {
         reconciler.messages = []
         reconciler.entries = []
         userState?.unjournaled += finished.entries
-        let hasNewWarning = userState?.inherited != finished.inherited
+        let hasNewWarning =
+            userState?.inherited != finished.inherited || userState?.warnings != finished.warnings
+        userState?.warnings = finished.warnings
         userState?.inherited = finished.inherited
         userState?.claimed = finished.claimed
         let isIdle = inputs.users.isEmpty && finished.inherited.isEmpty
@@ -194,7 +198,10 @@ extension ClusterWorker {
     // MARK: - Status
 
     /// For the cluster's `status.warnings`.
-    var userWarnings: [String] { inheritedWarnings + (userState?.copies.failures ?? []) }
+    var userWarnings: [String] {
+        guard let state = userState else { return [] }
+        return inheritedWarnings + state.warnings + state.copies.failures
+    }
 
     private var inheritedWarnings: [String] {
         guard let names = userState?.inherited, !names.isEmpty else { return [] }

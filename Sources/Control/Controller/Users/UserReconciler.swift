@@ -55,6 +55,8 @@ struct UserReconciler: Sendable {
 
     /// By username. One that is absent is as declared.
     private(set) var problems: [String: Problem] = [:]
+    /// About passwords that take effect, but may not be meant.
+    private(set) var warnings: [String] = []
     /// The undeclared users that came with restored or promoted data, and so are kept. Sorted.
     private(set) var inherited: [String] = []
     /// The declared users that are not an administrator's, for the record to remember.
@@ -73,7 +75,7 @@ struct UserReconciler: Sendable {
     }
 
     mutating func reconcile(_ seen: Observation, _ record: ClusterRecord, at url: String) async {
-        (problems, isUnfinished) = ([:], false)
+        (problems, warnings, isUnfinished) = ([:], [], false)
         noteDeclarations(seen.users)
         // The ledger also has the users that a rebuild or an earlier operator deleted.
         let deleted = Set(record.ledger?.deleted ?? []).subtracting(seen.users.all.map(\.name))
@@ -110,7 +112,7 @@ struct UserReconciler: Sendable {
     /// whose credentials are ready gets the reason `Standby`.
     mutating func prepare(_ seen: Observation, _ record: ClusterRecord) async {
         let users = seen.users
-        (problems, isUnfinished) = ([:], false)
+        (problems, warnings, isUnfinished) = ([:], [], false)
         noteDeclarations(users)
         for user in users.valid {
             let state = await writeInAdvance(user, record, spec: seen.spec)
@@ -279,6 +281,9 @@ struct UserReconciler: Sendable {
             isWithheld = written.isWithheld
             do throws(MemberError) {
                 if let password = written.password {
+                    if let warning = Account.warning(about: password, of: user.name) {
+                        warnings.append(warning)
+                    }
                     try await apply(user, password: password, isEnabled: isEnabled, at: url)
                 }
             } catch {

@@ -90,7 +90,11 @@ extension Declaration {
         do throws(OperatorError) {
             // Only under sudo is this process known to have the operator's rights.
             try Sudo.isActive ? checkSecret(path) : checkPrivate(path)
-            return nil
+            guard field == "spec.auth.rootPassword.file", unsafe access(path, R_OK) == 0 else {
+                return nil
+            }
+            let password = try Account.password(in: try readSecret(path), field: path)
+            return Account.warning(about: password, of: Account.rootName)
         } catch {
             return error.description
         }
