@@ -75,6 +75,11 @@ extension EndToEndTests {
             let cluster = loaded.cluster
             let listed = try await cluster.operatorCommand("backup", "list", "quickstart")
             #expect(listed.output.contains("\n\(backup) "), "\(listed.errors)")
+            let wide = try await cluster.succeed("backup", "list", "quickstart", "-o", "wide")
+            let rows = wide.split(separator: "\n").map { $0.split(separator: " ") }
+            #expect(rows.first?.suffix(2) == ["VERSION", "TIMELINE"], "\(wide)")
+            let row = try #require(rows.first { $0[0] == backup })
+            #expect(row[10].hasPrefix("3."), "\(wide)")
             // Another machine has only the backup store and the spec file.
             let elsewhere = try await Program.run(
                 "\(builtPrograms())/etcd-operator",

@@ -5,8 +5,8 @@ import Verbs
 extension Backup: Printable {
     static func headings(wide: Bool) -> [String] {
         let basic = ["NAME", "TIME", "REVISION", "SIZE", "CAUSE"]
-        let more = wide ? ["SNAPSHOT", "INCARNATION", "HASHKV", "CONFIRMED BY", "KEY"] : []
-        return basic + more + ["TIMELINE"]
+        let more = ["SNAPSHOT", "INCARNATION", "HASHKV", "CONFIRMED BY", "KEY", "VERSION"]
+        return basic + (wide ? more : []) + ["TIMELINE"]
     }
 
     func cells(wide: Bool) -> [String] {
@@ -17,7 +17,7 @@ extension Backup: Printable {
         guard wide else { return basic + [timelineName] }
         return basic + [
             sizeCell(snapshot.size), "\(incarnation)",
-            "\(hash)", confirmedBy ?? "", keyID ?? "", timelineName,
+            "\(hash)", confirmedBy ?? "", keyID ?? "", etcdVersion, timelineName,
         ]
     }
 
