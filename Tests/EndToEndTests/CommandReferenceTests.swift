@@ -20,12 +20,7 @@ import Testing
         let command: Command
     }
 
-    @Test func `the command reference has the help of every command`() async throws {
-        let lines = try await help(of: "\(builtPrograms())/etcd-operator")
-        try expectReference(in: "Commands.md", section: "commands", toBe: lines)
-    }
-
-    @Test func `the command reference has the help of the kubectl plugin`() async throws {
+    @Test func `the command reference has the help of each command once`() async throws {
         let directory = try TemporaryDirectory("etcd-operator-plugin")
         defer { directory.remove() }
         let plugin = "\(directory.path)/kubectl-etcd_operator"
@@ -33,18 +28,23 @@ import Testing
             atPath: plugin,
             withDestinationPath: "\(builtPrograms())/etcd-operator"
         )
-        try expectReference(in: "Commands.md", section: "plugin", toBe: try await help(of: plugin))
+        let reference = CommandReference(
+            local: try await help(of: "\(builtPrograms())/etcd-operator"),
+            plugin: try await help(of: plugin)
+        )
+        try expectReference(in: "Commands.md", section: "commands", toBe: reference.commands)
+        try expectReference(in: "Commands.md", section: "plugin", toBe: reference.pluginOnly)
     }
 
-    private func help(of program: String) async throws -> [String] {
+    private func help(of program: String) async throws -> [CommandReference.Help] {
         let json = try await output(of: program, ["--experimental-dump-help"])
         let tool = try JSONDecoder().decode(Tool.self, from: Data(json.utf8))
-        var sections: [[String]] = []
+        var helps: [CommandReference.Help] = []
         for path in tool.command.paths {
-            let help = try await output(of: program, path.dropFirst() + ["--help"])
-            sections.append(["### \(path.joined(separator: " "))", "", "```text", help, "```"])
+            let text = try await output(of: program, path.dropFirst() + ["--help"])
+            helps.append(CommandReference.Help(words: Array(path.dropFirst()), text: text))
         }
-        return Array(sections.joined(separator: [""]))
+        return helps
     }
 
     private func output(of program: String, _ words: [String]) async throws -> String {
