@@ -74,7 +74,7 @@ monitoring:
     # its `members` to false. With networkPolicy.enabled, add Prometheus to networkPolicy.from.
     # Not with `external`.
     enabled: false
-    # Only for a cluster with TLS whose members have no separate metrics port, as before 0.6.0: the
+    # Only for a cluster with TLS whose members have no separate metrics port: the
     # Secret with Prometheus's tls.crt and tls.key. In tls.mode Auto, it defaults to NAME-client.
     # Unless auth.enabled is true, that certificate can also read and write keys.
     clientSecret: ""

@@ -71,7 +71,7 @@ monitoring:
     # Scrape every cluster that is not in tlsClusters, without TLS. Turn this off if the clusters
     # have their own PodMonitors, as those of the chart etcd-cluster can.
     members: true
-    # Only for clusters with TLS whose members have no separate metrics port, as before 0.6.0.
+    # Only for clusters with TLS whose members have no separate metrics port.
     # Each has its own CA, and gets a PodMonitor in its namespace:
     #   - namespace: default
     #     name: secure

@@ -16,7 +16,7 @@ scrape_configs:
     relabel_configs:
       - {source_labels: [__scheme__], regex: http, action: keep}
 
-  # Leave this job out, unless a cluster has TLS and no separate metrics port, as before 0.6.0.
+  # Leave this job out, unless a cluster has TLS and no separate metrics port.
   # Each such cluster has its own CA, and so needs its own job. This one is for a cluster named
   # secure; `etcd-operator credentials` writes its files.
   - job_name: etcd-member-secure

@@ -113,8 +113,8 @@ extension EtcdCluster {
         .objects(
             "spec.networkPolicy.from",
             \.spec.networkPolicy.from,
-            "Who may connect to the client port, as in a NetworkPolicy. Include Prometheus, which "
-                + "scrapes that port. Defaults to all Pods in the cluster's namespace."
+            "Who may connect to the client and metrics ports, as in a NetworkPolicy. Include "
+                + "Prometheus. Defaults to all Pods in the cluster's namespace."
         ),
     ]
 

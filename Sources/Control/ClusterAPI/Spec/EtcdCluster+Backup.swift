@@ -64,8 +64,8 @@ extension EtcdCluster {
                 + "day of week). The first backup is taken as soon as the cluster is available. "
                 + "After missed runs, one backup is taken as soon as possible. If empty, take "
                 + "backups with `etcd-operator backup create`. If unset, a cluster with a store "
-                + "gets @hourly, except that a clone gets none, and one that had a store before "
-                + "0.6.0 keeps what it had."
+                + "gets @hourly, except that a clone gets none. A cluster keeps the default that "
+                + "it got with its first store."
         ).defaultedByOperator,
         .text(
             "spec.backup.timeZone",
@@ -115,8 +115,8 @@ extension EtcdCluster {
             \.spec.backup.continuous.isEnabled,
             "If true, every change between full backups is saved to the delta log. Requires a "
                 + "backup store. The delta log starts from a full backup, which is taken "
-                + "immediately. If unset, it is true with a store, except that a clone gets false, "
-                + "and a cluster that had a store before 0.6.0 keeps what it had."
+                + "immediately. If unset, it is true with a store, except that a clone gets false. "
+                + "A cluster keeps the default that it got with its first store."
         ).defaultedByOperator,
         .duration(
             logWindowPath,
@@ -125,7 +125,7 @@ extension EtcdCluster {
             "How long to keep the delta log. It is cut at a full backup, and never after the "
                 + "second newest. It also ends with the oldest backup that spec.backup.retention "
                 + "keeps. If unset, it is the retention's window if that is set, or else 2d. A "
-                + "cluster that had a store before 0.6.0 has no limit but its oldest backup."
+                + "cluster keeps the default that it got with its first store."
         ).absentByDefault,
         .duration(
             "spec.backup.continuous.flushInterval",

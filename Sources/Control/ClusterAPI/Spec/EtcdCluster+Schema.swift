@@ -244,7 +244,7 @@ extension EtcdCluster {
             optional: \.spec.settings.separateMetricsPort,
             "If true, each member also serves its metrics and health checks on a port without TLS "
                 + "that serves no keys: 2384 on Kubernetes, and status.members[].metricsURL on one "
-                + "machine. Defaults to true, but to false for a cluster created before 0.6.0."
+                + "machine. Defaults to true for a new cluster. An existing one keeps what it has."
         ),
         .texts(
             "spec.settings.extraArgs",
