@@ -21,6 +21,8 @@ package struct Plan: Hashable, Sendable {
     package var reasons: [Step: String] = [:]
     package var waitingFor: String?
     package var blockedBy: Reason?
+    /// The note that `blockedBy` and `reason` repeat; nil if the refusal has none.
+    package var blockingNote: Note?
     /// What the user should know, from every rule that ran.
     package var notes: [Note]
     package var phase: Phase

@@ -52,7 +52,7 @@ package struct Findings {
         var note = Note(.degraded, reason, message)
         note.remedy = remedy
         add(note)
-        return .refuse(reason, because: message)
+        return .refuse(for: note)
     }
 
     /// Like `refuse`, with the advice in the plan's reason too.
@@ -88,6 +88,6 @@ package struct Findings {
 
     /// The refusal for the first blocked member; nil if none is blocked.
     func blockedProposal(_ phase: Plan.Phase = .refused) -> Proposal? {
-        blocked.min { $0.key < $1.key }.map { .refuse($1.reason, because: $1.message, phase) }
+        blocked.min { $0.key < $1.key }.map { .refuse(for: $1, phase) }
     }
 }

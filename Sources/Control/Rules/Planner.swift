@@ -200,7 +200,7 @@ extension ClusterView {
         }
         let halt = findings.notes.first { $0.reason == .rolloutHalted }
         return findings.blockedProposal(seen.serving.isEmpty ? .recovering : .running)?.plan
-            ?? halt.map { Proposal.refuse($0.reason, because: $0.message, .running).plan }
+            ?? halt.map { Proposal.refuse(for: $0, .running).plan }
             ?? Plan(reason: "\(total) healthy", phase: .running, recheckAfter: .seconds(10))
     }
 }

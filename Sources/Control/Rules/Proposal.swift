@@ -56,6 +56,13 @@ package struct Proposal {
         Proposal(Plan(reason: reason, blockedBy: blocker, phase: phase, recheckAfter: .seconds(10)))
     }
 
+    /// A refusal whose wait has the note's remedy.
+    static func refuse(for note: Note, _ phase: Plan.Phase = .refused) -> Proposal {
+        var proposal = refuse(note.reason, because: note.message, phase)
+        proposal.plan.blockingNote = note
+        return proposal
+    }
+
     func preparing(_ step: Step) -> Proposal {
         var proposal = self
         proposal.goal = step

@@ -129,8 +129,7 @@ extension ClusterStatus {
         setReconcilingAndStalled(overdue, seen, isAtRest: isAtRest)
         // A wait cannot be expected to end by itself once its time has run out, or if the members
         // need a user.
-        let needsUser =
-            !isAvailable && problems.contains { $0.needsUser && $0.message == overdue?.message }
+        let needsUser = !isAvailable && overdue?.needsUser == true
         if let overdue, overdue.deadline > .zero || needsUser, plan.steps.isEmpty,
             plan.blockedBy == nil
         {

@@ -17,6 +17,8 @@ package struct Wait: Hashable, Sendable {
     package let remedy: Remedy
     /// The wait is part of work in progress, so its time counts from the last progress.
     let isUnderway: Bool
+    /// Something is broken, and only a user can mend it.
+    let needsUser: Bool
 }
 
 extension Plan {
@@ -32,7 +34,8 @@ extension Plan {
             _ deadline: Duration,
             _ remedy: Remedy,
             member: String = "",
-            isUnderway: Bool = false
+            isUnderway: Bool = false,
+            needsUser: Bool = false
         ) -> Wait {
             let cause = Wait.Cause(reason: reason, member: member)
             return Wait(
@@ -40,7 +43,8 @@ extension Plan {
                 message: message,
                 deadline: deadline,
                 remedy: remedy.sparing(irreplaceable),
-                isUnderway: isUnderway
+                isUnderway: isUnderway,
+                needsUser: needsUser
             )
         }
         func converted(_ note: Note) -> Wait {
@@ -50,13 +54,14 @@ extension Plan {
                 limits.deadline(of: note),
                 note.remedy ?? limits.remedy(for: note),
                 member: note.member,
-                isUnderway: note.weight == .underway
+                isUnderway: note.weight == .underway,
+                needsUser: note.weight == .degraded && note.needsUser
             )
         }
         let others = notes.filter { !$0.isForUser }
         var all: [Wait] = notes.filter(\.isForUser).map(converted)
         if let blockedBy, blockedBy != .paused {
-            let remedy = notes.first { $0.message == reason }.flatMap(limits.remedy(forRefusal:))
+            let remedy = blockingNote.flatMap(limits.remedy(forRefusal:))
             all.append(
                 wait(blockedBy, reason, limits.deadline(ofRefusal: blockedBy), remedy ?? .asStated)
             )

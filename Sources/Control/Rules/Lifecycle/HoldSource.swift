@@ -29,7 +29,7 @@ extension ClusterView {
             var note = Note(.unmet, .superseded, message)
             note.remedy = .takeOverOrDeleteCluster
             findings.add(note)
-            return [.refuse(.superseded, because: message)]
+            return [.refuse(for: note)]
         }
         if stopResult?.isFinal == true || seen.stopStageAge >= Self.checkLimit {
             return [.act(.setPlannedStop(stop.moved(to: .withdrawing)), because: why)]

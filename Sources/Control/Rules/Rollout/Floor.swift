@@ -19,7 +19,7 @@ extension ClusterView {
         var note = Note(.unmet, reason, message)
         note.remedy = upgradeRemedy
         findings.add(note)
-        return .refuse(reason, because: message)
+        return .refuse(for: note)
     }
 
     /// A Pod below the floor starts no new cluster. Without `spec.image`, it is about to be
