@@ -245,7 +245,9 @@ let libraries: [Target] = [
     .target(name: "Essentials"),
     .target(
         name: "EtcdClient",
-        dependencies: ["Encoding", "Essentials", "EtcdProto", "GRPC", "TLS", protobuf, nioCore]
+        dependencies: [
+            "Encoding", "Essentials", "EtcdProto", "GRPC", "Libc", "TLS", protobuf, nioCore,
+        ]
     ),
     .target(name: "EtcdProto", dependencies: ["Encoding", protobuf], exclude: ["Protos"]),
     .target(
@@ -365,7 +367,7 @@ let tests: [Target] = [
     .testTarget(
         name: "GRPCTests",
         dependencies: [
-            "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", "PKI", "TLS", nioCore,
+            "GRPC", "EtcdClient", "CNGHTTP2", "TestKit", "EtcdProto", "Libc", "PKI", "TLS", nioCore,
             nioPosix, protobuf,
         ]
     ),
@@ -384,8 +386,8 @@ let tests: [Target] = [
         name: "BackupTests",
         dependencies: [
             "Backup", "BackupJobs", "ClusterAPI", "ClusterModel", "Controller", "Cryptography",
-            "DiskIO", "Encoding", "EtcdProto", "HTTPClient", "SeededRandom", "Storage",
-            "StorageDoubles", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
+            "DiskIO", "Encoding", "EtcdProto", "HTTPClient", "PKI", "SeededRandom", "Storage",
+            "StorageDoubles", "TLS", "TestKit", nioCore, nioPosix, nioHTTP1, protobuf,
         ],
         exclude: ["Testdata"]
     ),
@@ -402,6 +404,7 @@ let tests: [Target] = [
         name: "SimulatorTests",
         dependencies: [
             "Simulator", "SeededRandom", "TestKit", "simulate", "SimulationKit", "StoreSimulator",
+            "ClusterAPI", "ClusterModel", "OperatorSimulator",
         ],
         exclude: ["Testdata"]
     ),

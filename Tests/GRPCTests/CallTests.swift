@@ -1,4 +1,5 @@
 import GRPC
+import Libc
 import NIOCore
 import NIOPosix
 import TestKit
@@ -149,6 +150,7 @@ import Testing
         let text = error?.description ?? ""
         #expect(text.hasPrefix("cannot connect to 127.0.0.1:\(port): "))
         #expect(text.contains("refused"))
+        #expect(error?.cause == .refused)
     }
 
     @Test func `connecting to an unresponsive server times out`() async throws {
@@ -165,6 +167,7 @@ import Testing
             )
         }
         #expect(error?.reason == "timed out after 0.15s")
+        #expect(error?.cause == .timedOut)
         try await listener.close().get()
     }
 }

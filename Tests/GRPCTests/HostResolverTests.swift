@@ -81,6 +81,8 @@ private final class FakeNames: Sendable {
                 _ = try await attempt.get()
             }
             #expect(error?.dnsAError != nil)
+            let message = advisedMessage(of: try #require(error))
+            #expect(message.hasSuffix("; check the host's name, and DNS"))
         }
         #expect(names.lookups == ["unknown", "unknown"])
     }

@@ -3,6 +3,7 @@ import EtcdProto
 import FoundationEssentials
 import GRPC
 import Glibc
+import Libc
 import NIOCore
 import NIOPosix
 import PKI
@@ -98,6 +99,47 @@ import Testing
         await server.stop()
     }
 
+    @Test(arguments: [ConnectionFailure.unknownCA, .wrongName, .expired, .wrongScheme])
+    func `a failed TLS handshake has its cause`(cause: ConnectionFailure) async throws {
+        var fixture = try TLSFixture()
+        defer { fixture.directory.remove() }
+        let member = try fixture.issue(
+            "member",
+            hosts: [cause == .wrongName ? "other.test" : "127.0.0.1"],
+            validity: .seconds(cause == .expired ? -60 : 3600)
+        )
+        fixture.server.identify(as: member)
+        var settings = fixture.client
+        if cause == .unknownCA {
+            settings.trustedCAs = .text(try CertificateAuthority.create(name: "other").certificate)
+        }
+        let listener: any Channel
+        if cause == .wrongScheme {
+            listener = try await listen { channel in
+                let response = ByteBuffer(string: "HTTP/1.1 400 Bad Request\r\n\r\n")
+                channel.eventLoop.execute { channel.writeAndFlush(response, promise: nil) }
+            }
+        } else {
+            listener = try await serve(fixture.server)
+        }
+        defer { listener.close(promise: nil) }
+        let error = try await failure(of: client(listener.port) { [settings] in settings })
+        #expect(error.status.connection == cause, "\(error)")
+    }
+
+    @Test func `a plaintext client learns that the server may speak only TLS`() async throws {
+        let fixture = try TLSFixture()
+        defer { fixture.directory.remove() }
+        let listener = try await serve(fixture.server)
+        defer { listener.close(promise: nil) }
+        let plain = EtcdClient(
+            endpoint: "http://127.0.0.1:\(listener.port)",
+            group: MultiThreadedEventLoopGroup.singleton
+        )
+        let error = try await failure(of: plain)
+        #expect(error.status.connection == .closedPlaintext, "\(error)")
+    }
+
     @Test
     func `a timeout and a missing key file are not reported as handshake failures`() async throws {
         let fixture = try TLSFixture()
@@ -109,6 +151,7 @@ import Testing
         let silence = try await failure(of: hasty)
         #expect(silence.status.message.contains("timed out"))
         #expect(!silence.isHandshakeFailure)
+        #expect(silence.status.connection == .timedOut)
         settings.key = .file("\(fixture.directory.path)/absent")
         let missing = try await failure(of: client(listener.port) { [settings] in settings })
         #expect(missing.status.code == .unauthenticated)

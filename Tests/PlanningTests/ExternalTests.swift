@@ -152,6 +152,8 @@ extension Observation {
         #expect(advice().hasSuffix("spec.auth"))
         probe.failedHandshake = true
         #expect(advice().hasSuffix("spec.external.tls"))
+        probe.connectionAdvice = "use http://"
+        #expect(advice().hasSuffix(": refused; use http://"))
     }
 
     // MARK: - Members

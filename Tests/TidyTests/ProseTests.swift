@@ -12,7 +12,7 @@ import Testing
         ],
         "Kubernetes": ["APIError", "ClusterObjects+Pod"],
         "Google Cloud Storage": ["GCSFailure"],
-        "OpenSSL and libcurl": ["ConnectionFailure"],
+        "libcurl and web servers": ["ConnectionFailure"],
         "S3 servers": ["S3Failure"],
         "the Swift runtime": ["WorkerProcess"],
         "a release": ["RetiredMarker"],

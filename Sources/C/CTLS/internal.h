@@ -28,6 +28,8 @@ bool ctls_reached_pem_end(void);
 
 /// Adds every certificate in PEM text to the store.
 bool ctls_trust(X509_STORE *store, const void *bytes, long count);
+/// Whether an X509_V_ERR code says that no trusted CA has signed the chain.
+bool ctls_is_unknown_authority(int error);
 /// Verifies a chain by Go's rules. After a failure, `chain` holds the error.
 bool ctls_verify_chain(X509_STORE_CTX *chain, bool is_server);
 /// Whether the extended key usage, if any, permits the role.

@@ -13,6 +13,7 @@ struct ctls_session {
     char *server_name;
     /// Why the other side's certificate was refused.
     char *refusal;
+    int cause;
     bool is_verified;
 
     /// The rest of the caller's buffers, during a call.
@@ -73,6 +74,15 @@ static void create_method(void) {
     BIO_meth_set_ctrl(method, control);
 }
 
+static int cause_of_refusal(int error) {
+    if (ctls_is_unknown_authority(error)) return CTLS_UNKNOWN_CA;
+    if (error == X509_V_ERR_HOSTNAME_MISMATCH) return CTLS_WRONG_NAME;
+    bool is_dated = error == X509_V_ERR_CERT_HAS_EXPIRED || error == X509_V_ERR_CERT_NOT_YET_VALID;
+    return is_dated ? CTLS_EXPIRED : CTLS_OTHER_CAUSE;
+}
+
+int ctls_session_cause(struct ctls_session *session) { return session->cause; }
+
 int ctls_session_verify(X509_STORE_CTX *chain, void *config) {
     SSL *ssl = X509_STORE_CTX_get_ex_data(chain, SSL_get_ex_data_X509_STORE_CTX_idx());
     struct ctls_session *session = SSL_get_app_data(ssl);
@@ -82,6 +92,7 @@ int ctls_session_verify(X509_STORE_CTX *chain, void *config) {
     }
     free(session->refusal);
     session->refusal = strdup(ctls_error());
+    session->cause = cause_of_refusal(X509_STORE_CTX_get_error(chain));
     return 0;
 }
 
@@ -128,7 +139,7 @@ void ctls_session_free(struct ctls_session *session) {
     free(session);
 }
 
-static void explain_failure(const struct ctls_session *session) {
+static void explain_failure(struct ctls_session *session) {
     bool is_server = session->config->is_server;
     unsigned long error = ERR_peek_error();
     int reason = ERR_GET_LIB(error) == ERR_LIB_SSL ? ERR_GET_REASON(error) : 0;
@@ -142,6 +153,7 @@ static void explain_failure(const struct ctls_session *session) {
         ctls_fail(is_server ? "the client " CTLS_SENT_ALERT : "the server " CTLS_SENT_ALERT,
                   alert + strlen("alert "));
     } else if (reason == SSL_R_WRONG_VERSION_NUMBER || reason == SSL_R_HTTP_REQUEST) {
+        session->cause = CTLS_NO_TLS;
         ctls_fail(is_server ? "the client does not use TLS" : "the server does not use TLS", NULL);
     } else if (reason == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
         ctls_fail("the client sent no certificate", NULL);

@@ -32,6 +32,12 @@ bool ctls_trust(X509_STORE *store, const void *bytes, long count) {
     return ok;
 }
 
+bool ctls_is_unknown_authority(int error) {
+    return error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
+           error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
+           error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
+}
+
 bool ctls_verify_chain(X509_STORE_CTX *chain, bool is_server) {
     X509_VERIFY_PARAM *rules = X509_STORE_CTX_get0_param(chain);
     X509_VERIFY_PARAM_set_flags(rules, X509_V_FLAG_PARTIAL_CHAIN);
@@ -39,9 +45,7 @@ bool ctls_verify_chain(X509_STORE_CTX *chain, bool is_server) {
     X509_VERIFY_PARAM_set_purpose(rules, X509_PURPOSE_ANY);
     if (X509_verify_cert(chain) != 1) {
         int error = X509_STORE_CTX_get_error(chain);
-        bool is_unknown = error == X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY ||
-                          error == X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN ||
-                          error == X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT;
+        bool is_unknown = ctls_is_unknown_authority(error);
         const char *reason = X509_verify_cert_error_string(error);
         return ctls_fail(is_unknown ? "it is not signed by a trusted CA" : reason, NULL);
     }

@@ -1,4 +1,5 @@
 import GRPC
+import Libc
 import NIOCore
 import Synchronization
 import TLS
@@ -53,9 +54,8 @@ final class SharedConnectAttempt: Sendable {
         let timer = future.eventLoop.scheduleTask(deadline: due) {
             let seconds = Double((due - start).nanoseconds) / 1e9
             let reason = "\(TLSError.timeoutWords) \(seconds)s"
-            promise.fail(
-                GRPCConnectError(host: self.address.host, port: self.address.port, reason: reason)
-            )
+            let (host, port) = (self.address.host, self.address.port)
+            promise.fail(GRPCConnectError(host: host, port: port, reason: reason, cause: .timedOut))
         }
         defer { timer.cancel() }
         do {
@@ -67,7 +67,9 @@ final class SharedConnectAttempt: Sendable {
         } catch is CancellationError {
             throw GRPCStatus(.cancelled, "context canceled")
         } catch {
-            throw GRPCStatus(.unavailable, "\(error)")
+            var status = GRPCStatus(.unavailable, "\(error)")
+            status.connection = (error as? GRPCConnectError)?.cause
+            throw status
         }
     }
 }

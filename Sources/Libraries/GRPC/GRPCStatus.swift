@@ -1,5 +1,9 @@
+package import Libc
+
 package struct GRPCStatus: Error, Sendable, Hashable, CustomStringConvertible {
     package let code: GRPCCode
+    /// Set by a client that could not connect, if the cause is known. It is never sent.
+    package var connection: ConnectionFailure?
     package let message: String
 
     package init(code: GRPCCode, message: String) {

@@ -293,7 +293,7 @@ package final class HTTPConnection {
             }
         var text = unsafe String(cString: transfer.reason)
         if text.isEmpty { text = unsafe String(cString: curl_easy_strerror(code)) }
-        let connection = isProxyUntrusted ? nil : connectionFailure(code, text)
+        let connection = isProxyUntrusted ? nil : connectionFailure(code, text, request)
         if reception.isTooLarge { text = "the response body is too large" }
         if isProxyUntrusted {
             text =
@@ -306,13 +306,21 @@ package final class HTTPConnection {
         return HTTPError(kind: kind, description: "\(what): \(text)", connection: connection)
     }
 
-    private func connectionFailure(_ code: CURLcode, _ text: String) -> ConnectionFailure? {
-        switch code {
+    private func connectionFailure(
+        _ code: CURLcode,
+        _ text: String,
+        _ request: HTTPRequest
+    ) -> ConnectionFailure? {
+        let hasResponse = unsafe ccurl_status(handle) != 0
+        return switch code {
         case CURLE_COULDNT_RESOLVE_HOST: .noSuchName
         case CURLE_COULDNT_CONNECT: unsafe ccurl_was_refused(handle) ? .refused : nil
         case CURLE_OPERATION_TIMEDOUT: unsafe ccurl_is_connecting(handle) ? .timedOut : nil
         case CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CONNECT_ERROR:
             ConnectionFailure(handshake: text)
+        // libcurl takes a TLS alert for HTTP/0.9, which it does not support.
+        case CURLE_GOT_NOTHING, CURLE_RECV_ERROR, CURLE_UNSUPPORTED_PROTOCOL:
+            request.url.hasPrefix("http:") && !hasResponse ? .closedPlaintext : nil
         default: nil
         }
     }

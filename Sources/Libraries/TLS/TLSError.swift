@@ -1,4 +1,5 @@
 import CTLS
+package import Libc
 
 package struct TLSError: Error, Sendable, CustomStringConvertible {
     /// The prefix of errors from a handshake that either side refused or abandoned.
@@ -11,8 +12,13 @@ package struct TLSError: Error, Sendable, CustomStringConvertible {
     package static let notAllowedWords = [CTLS_NAME_NOT_ALLOWED, CTLS_HOST_NOT_ALLOWED]
 
     package let description: String
+    /// Set if the other side's certificate or protocol failed a handshake, for a known cause.
+    package var connection: ConnectionFailure?
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, connection: ConnectionFailure? = nil) {
+        self.description = description
+        self.connection = connection
+    }
 
     /// Describes this thread's last failed call into CTLS.
     static func last(prefix: String = "") -> TLSError {

@@ -143,7 +143,8 @@ package final class TLSHandler: ChannelDuplexHandler {
         phase = .handshaking
         let seconds = Double(handshakeTimeout.nanoseconds) / 1e9
         timer = context.eventLoop.assumeIsolated().scheduleTask(in: handshakeTimeout) {
-            self.abort(TLSError("TLS handshake \(TLSError.timeoutWords) \(seconds)s"), context)
+            let what = "TLS handshake \(TLSError.timeoutWords) \(seconds)s"
+            self.abort(TLSError(what, connection: .timedOut), context)
         }
         continueHandshake(context)
         if phase == .handshaking { context.read() }
@@ -298,12 +299,7 @@ package final class TLSHandler: ChannelDuplexHandler {
     private func fail(_ reason: TLSError, _ context: ChannelHandlerContext) {
         // In TLS 1.3 a client learns only after its own handshake that the server refused it.
         let prefix = hasReceivedData ? "TLS connection failed: " : TLSError.handshakePrefix
-        var text = reason.description
-        // Only a server's connections have a parent.
-        if context.channel.parent == nil, let advice = ConnectionFailure(handshake: text)?.advice {
-            text += "; \(advice)"
-        }
-        abort(TLSError(prefix + text), context)
+        abort(TLSError(prefix + reason.description, connection: reason.connection), context)
     }
 
     private func abort(_ error: TLSError, _ context: ChannelHandlerContext) {

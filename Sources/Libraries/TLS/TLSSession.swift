@@ -1,4 +1,5 @@
 import CTLS
+import Libc
 import NIOCore
 
 /// The verified certificate of the other side of a connection.
@@ -155,7 +156,17 @@ final class TLSSession {
     }
 
     private func recordFailure() -> TLSError {
-        let first = failure ?? TLSError.last()
+        if let failure { return failure }
+        var first = TLSError.last()
+        let cause = unsafe ctls_session_cause(pointer)
+        first.connection =
+            switch Int(cause) {
+            case CTLS_UNKNOWN_CA: .unknownCA
+            case CTLS_WRONG_NAME: .wrongName
+            case CTLS_EXPIRED: .expired
+            case CTLS_NO_TLS: .wrongScheme
+            default: nil
+            }
         failure = first
         return first
     }

@@ -58,6 +58,11 @@ final class StoreConnection<Failure: ServiceFailure> {
     }
 
     func failure(_ response: HTTPResponse, _ name: String?) -> StoreError {
+        let body = String(decoding: response.body, as: UTF8.self)
+        if response.status == 400, let cause = ConnectionFailure(badRequest: body) {
+            let what = "\(place): the server refuses plain HTTP"
+            return StoreError(.misconfigured, what, remedy: cause.advice ?? "")
+        }
         var error = Failure(response).error(in: place, object: name)
         if error.kind == .full {
             error.storeTime = response.headers["date"].flatMap { Timestamp(httpDate: $0) }
@@ -203,7 +208,7 @@ final class StoreConnection<Failure: ServiceFailure> {
                 guard let refusal else { return }
                 let failure = Failure(refusal)
                 if attempt == 1, failure.mayNeedNewCredentials, expireCredentials() { continue }
-                problem = failure.error(in: place, object: name)
+                problem = self.failure(refusal, name)
             } catch {
                 problem = error
             }

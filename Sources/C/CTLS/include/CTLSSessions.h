@@ -74,6 +74,9 @@ void ctls_session_close(struct ctls_session *_Nonnull session);
 long ctls_session_pending(struct ctls_session *_Nonnull session);
 /// Moves all pending bytes to `output`, which must have room for them. Returns their number.
 long ctls_session_take(struct ctls_session *_Nonnull session, void *_Nullable output);
+enum { CTLS_OTHER_CAUSE, CTLS_UNKNOWN_CA, CTLS_WRONG_NAME, CTLS_EXPIRED, CTLS_NO_TLS };
+/// Why the session has failed: one of the causes above.
+int ctls_session_cause(struct ctls_session *_Nonnull session);
 /// The other side's certificate, if it was verified. The session owns it.
 struct x509_st *_Nullable ctls_session_peer(struct ctls_session *_Nonnull session);
 /// The trusted CA that verified that certificate. The session owns it.

@@ -3,6 +3,7 @@ import Controller
 import EtcdClient
 import EtcdProto
 import GRPC
+import Libc
 import NIOCore
 import TLS
 
@@ -132,6 +133,7 @@ struct MemberProbe {
         let verdict = MemberProbe.verdict(failure, answered: failure.isLoginFailure)
         var probe = Probe(verdict, message: "\(failure.status)")
         probe.failedHandshake = failure.isHandshakeFailure
+        probe.connectionAdvice = failure.status.connection?.advice
         probe.rejectsOwnToken = failure.isUselessToken
         if verdict == .unreachable {
             probe.isWithinReach = await isWithinReach()

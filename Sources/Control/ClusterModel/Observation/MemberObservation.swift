@@ -294,6 +294,8 @@ package struct Probe: Hashable, Sendable {
     package var isWithinReach = false
     /// The verdict is `denied` because the TLS handshake failed, and not because of a login.
     package var failedHandshake = false
+    /// The next step after a failed connection, if a user has chosen the member's URL.
+    package var connectionAdvice: String?
     /// The member refuses the operator's new token. The verdict is `noLeader` and not `denied`,
     /// because a restart may help.
     package var rejectsOwnToken = false

@@ -122,12 +122,13 @@ extension ClusterView {
         guard let endpoint = denied ?? declared.first else { return }
         let probe = endpoint.probe
         let cause = probe.message.isEmpty ? "it is not a voter with a quorum" : probe.message
-        let advice =
+        let general =
             probe.failedHandshake
             ? "check spec.external.tls"
             : denied == nil
                 ? "check the etcd, and spec.external"
                 : "name a user with the root role in spec.auth"
+        let advice = probe.connectionAdvice ?? general
         let message = "cannot read from \(endpoint.url): \(cause); \(advice)"
         var note = Note(.degraded, .externalUnreachable, message, member: endpoint.url)
         note.remedy = .asStated

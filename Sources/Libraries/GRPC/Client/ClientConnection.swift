@@ -1,3 +1,4 @@
+import Libc
 import NIOCore
 
 /// The client's side of gRPC on one HTTP/2 connection.
@@ -9,6 +10,8 @@ final class ClientConnection: HTTP2Connection {
     private var keepalive: Keepalive?
     /// Why new calls are refused; nil while they are accepted.
     private(set) var refusal: String?
+    /// Why the TLS handshake failed, if that is known.
+    var handshakeFailure: ConnectionFailure?
     /// Called once, with nil when the server's SETTINGS arrive or with the reason for failure.
     private var onReady: ((String?) -> Void)?
     /// Called once, when the connection stops accepting new calls.

@@ -1,3 +1,4 @@
+import Libc
 import NIOCore
 import NIOPosix
 import TLS
@@ -10,7 +11,10 @@ struct ConnectAttempt: Sendable {
     let loop: any EventLoop
 
     /// The connection closed before the server's first SETTINGS frame.
-    private struct HTTP2HandshakeFailure: Error { var reason: String }
+    private struct HTTP2HandshakeFailure: Error {
+        let reason: String
+        let cause: ConnectionFailure?
+    }
 
     func connect(
         _ make: @escaping @Sendable (any Channel, ClientConnection) -> GRPCConnection
@@ -75,9 +79,11 @@ struct ConnectAttempt: Sendable {
                     // Ignore channels that never connected: the bootstrap reports a better error,
                     // and another address may still work.
                     let id = ObjectIdentifier(channel)
-                    connected.whenSuccess {
-                        if $0 == id { greeted.fail(HTTP2HandshakeFailure(reason: failure)) }
-                    }
+                    let cause: ConnectionFailure? =
+                        configuration.tls == nil
+                        ? .closedPlaintext : link.connection?.handshakeFailure
+                    let error = HTTP2HandshakeFailure(reason: failure, cause: cause)
+                    connected.whenSuccess { if $0 == id { greeted.fail(error) } }
                     return
                 }
                 guard let connection = link.connection else { return }
@@ -104,7 +110,12 @@ struct ConnectAttempt: Sendable {
         return reason.hasPrefix(prefix) ? reason : prefix + reason
     }
 
-    func reason(_ error: any Error) -> String {
+    func failure(_ error: any Error) -> GRPCConnectError {
+        let cause = (error as? HTTP2HandshakeFailure)?.cause ?? ConnectionFailure(connecting: error)
+        return GRPCConnectError(host: host, port: port, reason: reason(error), cause: cause)
+    }
+
+    private func reason(_ error: any Error) -> String {
         switch error {
         case let error as HTTP2HandshakeFailure: handshakeFailure(error.reason)
         case ChannelError.connectTimeout:

@@ -48,6 +48,7 @@ final class GRPCClientHandler: ChannelDuplexHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        if let error = error as? TLSError { connection.handshakeFailure = error.connection }
         connection.channelGone(because: plainMessage(of: error))
         context.close(mode: .all, promise: nil)
     }

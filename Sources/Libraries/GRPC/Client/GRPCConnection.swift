@@ -71,7 +71,7 @@ package final class GRPCConnection: Sendable {
             loop: group.next()
         )
         return attempt.connect { GRPCConnection($0, $1, attempt) }.flatMapErrorThrowing { error in
-            throw GRPCConnectError(host: host, port: port, reason: attempt.reason(error))
+            throw attempt.failure(error)
         }
     }
 

@@ -65,7 +65,7 @@ final class StreamReader {
                     }
                 case .failure(let error):
                     self.addresses.failed(url)
-                    self.retry(because: "\(error)")
+                    self.retry(because: advisedMessage(of: error))
                     if isConnectionRefused(error), !self.isStopped { self.onRefused() }
                 }
             }

@@ -1,3 +1,4 @@
+import GRPC
 import NIOCore
 import NIOHTTP1
 import TLS
@@ -51,7 +52,7 @@ final class StreamReaderHandler: ChannelInboundHandler {
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         if error is TLSError, status == nil { reader.handshakeFailed(at: url) }
-        reason = "\(error)"
+        reason = advisedMessage(of: error)
         context.close(promise: nil)
     }
 
