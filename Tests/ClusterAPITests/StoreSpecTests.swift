@@ -191,6 +191,8 @@ import YAML
         #expect(own.standbySource?.store.folder == "/specs/a")
         #expect(own.standbySource?.store.s3 == nil)
         #expect(own.standbySource?.keyFile == "/specs/b")
+        #expect(own.standbySource?.slots == [.standby, .standbySecondary])
+        #expect(own.standbySource?.keyField == "spec.standby.encryption.key")
         #expect(own.standby?.promote == true)
     }
 

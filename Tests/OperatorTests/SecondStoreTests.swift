@@ -10,6 +10,7 @@ import Foundation
 import Glibc
 import ProcessesAndFiles
 import StorageDoubles
+import TestKit
 import Testing
 
 @Suite struct SecondStoreTests {
@@ -34,6 +35,37 @@ import Testing
         try FileDisk().removeAll(stores.paths[0])
         #expect(try stores.check().problems.isEmpty)
         #expect(try stores.objects(in: 0) == all)
+    }
+
+    @Test(arguments: ClusterSpec.StoreSlot.allCases)
+    func `a backup store's error names the field that declares it`(slot: ClusterSpec.StoreSlot)
+        throws
+    {
+        let directory = try TemporaryDirectory("slots")
+        defer { directory.remove() }
+        var (working, broken) = (ClusterSpec.Backup.Store(), ClusterSpec.Backup.Store())
+        working.folder = directory.path
+        broken.s3 = ClusterSpec.Backup.S3()
+        // This is refused before any credentials are looked up.
+        broken.s3?.bucket = ".."
+        var spec = ClusterSpec()
+        spec.backup.store = working
+        spec[store: slot] = broken
+        let series = try BackupSeries(of: Sample.name, spec.standbySource ?? spec.backup)
+        let store = series.secondary ?? series.store
+        let error = #expect(throws: StoreError.self) { try store.list("a") }
+        #expect(error?.description.hasSuffix("in \(slot.path).s3") == true)
+    }
+
+    @Test func `a standby's unusable encryption key is reported with the standby's field`() throws {
+        var spec = ClusterSpec()
+        spec.standby = ClusterSpec.Standby()
+        spec.standby?.keyFile = "/absent"
+        let field = try #require(spec.standbySource?.keyField)
+        let error = #expect(throws: StoreError.self) {
+            try KeyRing(readingFrom: "/absent", on: MemoryDisk(), field: field)
+        }
+        #expect(error?.description.hasSuffix("check spec.standby.encryption.keyFile") == true)
     }
 
     @Test func `a second backup store may be a copy of the first, but not a symlink to it`() throws

@@ -127,7 +127,7 @@ struct StreamDecryptor {
             throw StoreError(
                 .misconfigured,
                 "encryption key \(hexadecimal(id)) not found",
-                remedy: "add the key to \(thisRuntime.holder(of: KeyRing.field))"
+                remedy: "add the key to \(thisRuntime.holder(of: ring.field))"
             )
         }
         let wrapped = header[(start + KeyRing.idBytes)...]

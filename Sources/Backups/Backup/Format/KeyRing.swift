@@ -30,17 +30,21 @@ package struct KeyRing: Sendable {
     package var sealingKey: String? { keys.first?.name }
 
     /// See `RuntimeKind.field`.
-    static let field = "spec.backup.encryption.key"
+    let field: String
 
-    private init(keys: [Key]) { self.keys = keys }
+    private init(keys: [Key]) { (self.keys, field) = (keys, ClusterSpec.Backup.ownKeyField) }
 
-    package init(readingFrom path: String, on disk: any Disk) throws(StoreError) {
+    package init(
+        readingFrom path: String,
+        on disk: any Disk,
+        field: String = ClusterSpec.Backup.ownKeyField
+    ) throws(StoreError) {
         let text = try disk.text(
             at: path,
             maxSize: 64 << 10,
-            remedy: "check \(thisRuntime.field(KeyRing.field))"
+            remedy: "check \(thisRuntime.field(field))"
         )
-        let source = thisRuntime.secret(at: path, of: KeyRing.field)
+        let source = thisRuntime.secret(at: path, of: field)
         var keys: [Key] = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
         for (number, line) in lines.enumerated() {
@@ -64,6 +68,6 @@ package struct KeyRing: Sendable {
                 remedy: "generate a key with `openssl rand -base64 32`"
             )
         }
-        self.keys = keys
+        (self.keys, self.field) = (keys, field)
     }
 }

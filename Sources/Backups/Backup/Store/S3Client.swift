@@ -20,16 +20,17 @@ final class S3Client {
         self.configuration = configuration
         self.credentials = credentials
         prefix = KeyPrefix(configuration.prefix)
+        let field = configuration.slot.path
         connection = StoreConnection(
             place: prefix.appended(to: "s3://\(configuration.bucket)"),
             caFile: configuration.trustedCertificates ?? credentials.caBundle,
-            untrustedRemedy: "set spec.backup.store.s3.caFile to the server's CA certificates",
+            untrustedRemedy: "set \(field).s3.caFile to the server's CA certificates",
             expireCredentials: credentials.expire,
             pause: pause
         )
         if configuration.isVirtualHost, configuration.bucket.contains(".") {
             connection.wrongNameRemedy =
-                "set spec.backup.store.s3.addressing to Path, because wildcard certificates "
+                "set \(field).s3.addressing to Path, because wildcard certificates "
                 + "do not cover a bucket name with dots"
         }
     }
@@ -120,7 +121,7 @@ final class S3Client {
             throw StoreError(
                 .misconfigured,
                 "s3://\(bucket)/\(key) has an invalid bucket name, or . or .. as a path segment",
-                remedy: "correct bucket and prefix in spec.backup.store.s3"
+                remedy: "correct bucket and prefix in \(configuration.slot.path).s3"
             )
         }
         let endpoint = configuration.endpoint ?? awsEndpoint(of: "s3", in: configuration.region)

@@ -29,6 +29,7 @@ package final class S3Credentials {
 
     private let file: String?
     private let profileName: String?
+    private let slot: ClusterSpec.StoreSlot
     private let disk: any Disk
     private let variable: (String) -> String?
     private let services: CredentialServices
@@ -37,16 +38,19 @@ package final class S3Credentials {
     /// - Parameters:
     ///   - file: In the format of `~/.aws/credentials`.
     ///   - profile: A profile of `file`, or else of the shared files.
+    ///   - slot: The field that declares the store, for messages.
     ///   - variable: Looks up an environment variable. Empty ones count as unset.
     package init(
         file: String?,
         profile: String? = nil,
+        slot: ClusterSpec.StoreSlot = .primary,
         on disk: any Disk = FileDisk(),
         variable: @escaping (String) -> String?,
         now: @escaping () -> Timestamp
     ) {
         let nonEmpty = ignoringBlanks(variable)
         self.file = file
+        self.slot = slot
         profileName = profile == "" ? nil : profile
         self.disk = disk
         self.variable = nonEmpty
@@ -88,21 +92,21 @@ package final class S3Credentials {
         throw StoreError(
             .misconfigured,
             "no S3 credentials found",
-            remedy: "set \(thisRuntime.field(Self.field)), or \(thisRuntime.ambientS3Credentials)"
+            remedy: "set \(thisRuntime.field(field)), or \(thisRuntime.ambientS3Credentials)"
         )
     }
 
     // MARK: - Sources
 
     /// See `RuntimeKind.field`.
-    private static let field = "spec.backup.store.s3.credentials"
+    private var field: String { "\(slot.path).s3.credentials" }
 
     private func fromCredentialsFile(_ path: String) throws(StoreError) -> ResolvedCredentials {
         var profile = AWSProfile(name: profileName ?? "default")
         profile.merge(
-            try disk.credentials(at: path, remedy: "check \(thisRuntime.field(Self.field))")
+            try disk.credentials(at: path, remedy: "check \(thisRuntime.field(field))")
         )
-        let source = thisRuntime.secret(at: path, of: Self.field)
+        let source = thisRuntime.secret(at: path, of: field)
         guard let keys = try profile.keys(in: source) else { throw unusable(profile, in: source) }
         return keys
     }
@@ -209,7 +213,7 @@ package final class S3Credentials {
             return StoreError(
                 .misconfigured,
                 "profile \(profile.name) in \(files) uses \(setting), which is not supported",
-                remedy: "set spec.backup.store.s3.profile or \(thisRuntime.field("credentials")) "
+                remedy: "set \(slot.path).s3.profile or \(thisRuntime.field("credentials")) "
                     + "to use access keys"
             )
         }

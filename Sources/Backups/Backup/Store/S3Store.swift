@@ -20,6 +20,8 @@ package final class S3Store: ObjectStore {
         /// Nil for the bucket's default.
         package var serverSideEncryption: ClusterSpec.Backup.S3.ServerSideEncryption?
         package var kmsKeyID: String?
+        /// The field that declares the store, for messages.
+        package var slot = ClusterSpec.StoreSlot.primary
 
         package init(bucket: String, prefix: String = "", region: String, endpoint: String? = nil) {
             self.bucket = bucket

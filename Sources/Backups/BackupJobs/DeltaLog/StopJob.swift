@@ -65,7 +65,7 @@ package struct StopJob: Sendable {
 
     private func stores(of record: ClusterRecord, timeout: Duration?) -> [BackupSeries] {
         let spec = record.accepted.spec.backup
-        return zip(spec.stores, [ClusterSpec.StoreSlot.primary, .secondary]).map { store, slot in
+        return zip(spec.stores, spec.slots).map { store, slot in
             // HTTP requests have timeouts of their own.
             let limit: Duration? = timeout ?? (store.folder == nil ? nil : Duration.seconds(30))
             let timed = store.timed(for: cluster.name, in: slot, timeout: limit)

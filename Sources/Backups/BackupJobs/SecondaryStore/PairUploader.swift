@@ -81,9 +81,7 @@ final class PairUploader: Sendable {
             try upload(to: index, observer)
             try update(observer) { $0.report(nil, of: index, at: host.clocks.wallNow()) }
         } catch {
-            failure = (index == 0 ? ClusterSpec.StoreSlot.primary : .secondary).adapt(
-                error.description
-            )
+            failure = error.description
             // If this cannot be saved either, the session's next save fails and ends the job.
             try? update(observer) { $0.report(failure, of: index, at: host.clocks.wallNow()) }
         }
@@ -110,7 +108,7 @@ final class PairUploader: Sendable {
             let store = spec.stores[index]
             // The volume of a directory may have been unmounted since.
             if known == nil || store.folder != nil {
-                let opened = try store.open(for: cluster)
+                let opened = try store.open(for: cluster, in: spec.slots[index])
                 known = BackupSeries(of: cluster, in: opened, now: host.clocks.wallNow)
             }
             guard let series = known else { return }

@@ -10,24 +10,19 @@ package final class TimedStore: ObjectStore, @unchecked Sendable {  // `queue` g
     package let place: String
     private let timeout: Duration
     private let open: @Sendable () throws(StoreError) -> any ObjectStore
-    private let explain: @Sendable (StoreError) -> StoreError
     private let queue = DispatchQueue(label: "backup-store")
     private var opened: (any ObjectStore)?
     /// Calls that timed out and have not returned. While there is one, new calls fail at once.
     private let stalled = Mutex(0)
 
-    /// - Parameters:
-    ///   - timeout: How long a call may make no progress.
-    ///   - explain: Rewrites each error for this store.
+    /// - Parameter timeout: How long a call may make no progress.
     package init(
         place: String,
         timeout: Duration,
-        explain: @escaping @Sendable (StoreError) -> StoreError = { $0 },
         open: @escaping @Sendable () throws(StoreError) -> any ObjectStore
     ) {
         self.place = place
         self.timeout = timeout
-        self.explain = explain
         self.open = open
     }
 
@@ -155,7 +150,7 @@ package final class TimedStore: ObjectStore, @unchecked Sendable {  // `queue` g
                 opened = store
                 result = .success(try body(store, call.report))
             } catch {
-                result = .failure(explain(error).naming(place))
+                result = .failure(error.naming(place))
             }
             call.state.withLock { state in
                 state.result = result

@@ -13,7 +13,7 @@ extension ClusterDirectory {
         let spec = record.accepted.spec
         guard let name = spec.standby?.source(in: record.namespace) else { return nil }
         let promotion = Promotion(of: record.cluster, record.timeline, from: source)
-        return leaveWord(promotion, for: name, in: spec.standbySource?.stores ?? [], record)
+        return leaveWord(promotion, for: name, record)
     }
 
     /// Leaves word in a store that was unreachable at the promotion, and withdraws it when the
@@ -39,7 +39,6 @@ extension ClusterDirectory {
         _ = leaveWord(
             spec.standby == nil ? nil : promotion,
             for: standby.source(in: record.namespace),
-            in: (spec.standbySource ?? spec.backup).stores,
             record
         )
     }
@@ -47,12 +46,12 @@ extension ClusterDirectory {
     private func leaveWord(
         _ promotion: Promotion?,
         for source: ClusterName,
-        in stores: [ClusterSpec.Backup.Store],
         _ record: ClusterRecord
     ) -> StoreError? {
         var failure: StoreError?
-        for store in stores {
-            let timed = store.timed(for: source, in: .standby, timeout: .seconds(4))
+        let spec = record.accepted.spec.standbySource ?? record.accepted.spec.backup
+        for (store, slot) in zip(spec.stores, spec.slots) {
+            let timed = store.timed(for: source, in: slot, timeout: .seconds(4))
             do throws(StoreError) {
                 try BackupSeries(of: source, in: timed, now: host.clocks.wallNow)
                     .leaveWord(of: record.uid, promotion, isDeleted: record.desired == .deleted)

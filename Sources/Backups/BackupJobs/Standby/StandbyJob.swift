@@ -45,27 +45,13 @@ package struct StandbyJob: Sendable {
         } catch {
             prepared.snapshot = ""
             prepared.standby = StandbyUpdate(order)
-            prepared.problem = Problem(error.problem.kind, explain(error))
+            prepared.problem = error.problem
             prepared.lacksSpace = error.lacksSpace
             prepared.failures = failures + 1
             try removeFiles()
             try restore.save(prepared)
             throw error
         }
-    }
-
-    /// Makes the advice in an error name the standby's own fields, where it has them.
-    private func explain(_ error: OperatorError) -> String {
-        var text = error.description
-        guard let spec = try? cluster.record()?.accepted.spec, let standby = spec.standby else {
-            return text
-        }
-        if standby.store.isThere { text = ClusterSpec.StoreSlot.standby.adapt(text) }
-        if standby.secondary.isThere {
-            text = text.replacing("spec.backup.secondary", with: "spec.standby.secondary")
-        }
-        if spec.standbyUsesBackupKeys { return text }
-        return text.replacing("spec.backup.encryption", with: "spec.standby.encryption")
     }
 
     /// The operator requests a fetch only when it no longer needs the previous fetch's file.

@@ -16,7 +16,7 @@ extension ClusterSpec.Backup {
         return try Sudo.accessing(keyFile) { () throws(OperatorError) in
             try checkSecret(keyFile)
             return try storing { () throws(StoreError) in
-                try KeyRing(readingFrom: keyFile, on: host.disk)
+                try KeyRing(readingFrom: keyFile, on: host.disk, field: keyField)
             }
         }
     }
@@ -39,12 +39,13 @@ extension BackupSeries {
         usesReserve: Bool = false
     ) throws(OperatorError) {
         if spec.store.isThere, spec.secondary.store.isThere {
-            let stores = zip(spec.stores, [ClusterSpec.StoreSlot.primary, .secondary]).map {
+            let stores = zip(spec.stores, spec.slots).map {
                 $0.timed(for: cluster, in: $1, timeout: timeout, usesReserve: usesReserve)
             }
             self.init(of: cluster, in: stores[0], secondary: stores[1], now: host.clocks.wallNow)
         } else {
-            let opened = try spec.store.open(for: cluster, usesReserve: usesReserve)
+            let slot = spec.slots[0]
+            let opened = try spec.store.open(for: cluster, in: slot, usesReserve: usesReserve)
             self.init(of: cluster, in: opened, now: host.clocks.wallNow)
         }
         hasKey = spec.keyFile != nil

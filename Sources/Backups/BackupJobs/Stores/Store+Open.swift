@@ -24,10 +24,14 @@ extension ClusterSpec.Backup.Store {
         return gcs.map { place("gs://\($0.bucket)", $0.prefix, $0.endpoint) }
     }
 
-    /// - Parameter usesReserve: A directory store may fill its disk.
-    func open(for cluster: ClusterName, usesReserve: Bool = false) throws(OperatorError)
-        -> any ObjectStore
-    {
+    /// - Parameters:
+    ///   - slot: The store's position in the spec, for the advice in errors.
+    ///   - usesReserve: A directory store may fill its disk.
+    func open(
+        for cluster: ClusterName,
+        in slot: ClusterSpec.StoreSlot,
+        usesReserve: Bool = false
+    ) throws(OperatorError) -> any ObjectStore {
         if let store = host.store, isThere { return store(self) }
         if let folder {
             // An empty mount point would look like an empty store.
@@ -47,7 +51,7 @@ extension ClusterSpec.Backup.Store {
             }
             return store
         }
-        if let s3 { return try open(s3) }
+        if let s3 { return try open(s3, in: slot) }
         if let azure {
             if let file = azure.credentialsFile { try checkSecret(file) }
             return AzureStore(azure, variable: { environment($0) }, now: wallNow)
@@ -59,13 +63,11 @@ extension ClusterSpec.Backup.Store {
         throw OperatorError(
             .notFound,
             "\(cluster.argument) has no backup store",
-            remedy: "set spec.backup.store in its spec file"
+            remedy: "set \(slot.path) in its spec file"
         )
     }
 
     /// Opens the store as one of two.
-    ///
-    /// - Parameter slot: The store's position in the spec, for the advice in errors.
     func timed(
         for cluster: ClusterName,
         in slot: ClusterSpec.StoreSlot,
@@ -77,18 +79,19 @@ extension ClusterSpec.Backup.Store {
         if let store = host.store { return store(self) }
         // HTTP requests have their own timeouts, and listing a large bucket takes many of them.
         let limit = timeout ?? .seconds(folder == nil ? 3600 : 300)
-        return TimedStore(place: place ?? "", timeout: limit) { error in
-            error.saying(slot.adapt(error.description))
-        } open: { () throws(StoreError) in
+        return TimedStore(place: place ?? "", timeout: limit) { () throws(StoreError) in
             do throws(OperatorError) {
-                return try open(for: cluster, usesReserve: usesReserve)
+                return try open(for: cluster, in: slot, usesReserve: usesReserve)
             } catch {
                 throw StoreError(.misconfigured, error.description, cause: error.cause)
             }
         }
     }
 
-    private func open(_ s3: ClusterSpec.Backup.S3) throws(OperatorError) -> S3Store {
+    private func open(
+        _ s3: ClusterSpec.Backup.S3,
+        in slot: ClusterSpec.StoreSlot
+    ) throws(OperatorError) -> S3Store {
         if let file = s3.credentialsFile { try checkSecret(file) }
         var configuration = S3Store.Configuration(
             bucket: s3.bucket,
@@ -100,18 +103,14 @@ extension ClusterSpec.Backup.Store {
         configuration.trustedCertificates = s3.caFile
         configuration.serverSideEncryption = s3.serverSideEncryption
         configuration.kmsKeyID = s3.kmsKeyID
+        configuration.slot = slot
         let credentials = S3Credentials(
             file: s3.credentialsFile,
             profile: s3.profile,
+            slot: slot,
             variable: { environment($0) },
             now: wallNow
         )
         return S3Store(configuration, credentials)
     }
-}
-
-extension ClusterSpec.StoreSlot {
-    /// Error messages name the spec fields of the primary store. This replaces them with this
-    /// slot's fields.
-    func adapt(_ message: String) -> String { message.replacing(Self.primary.path, with: path) }
 }

@@ -16,6 +16,13 @@ extension ClusterSpec {
         package var continuous = Continuous()
         /// The schedule of restore drills; nil for on-demand drills only.
         package var drillSchedule: Schedule?
+        /// The fields that declare the two stores and the keys, for messages. These are not part of
+        /// the schema, and only `standbySource` has others.
+        package internal(set) var slots: [StoreSlot] = [.primary, .secondary]
+        package internal(set) var keyField = Backup.ownKeyField
+
+        /// Without `File` or `SecretRef`; see `RuntimeKind.field`.
+        package static let ownKeyField = "spec.backup.encryption.key"
 
         package init() {}
     }

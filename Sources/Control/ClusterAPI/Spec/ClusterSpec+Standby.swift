@@ -29,6 +29,9 @@ extension ClusterSpec {
         source.secondary.store = usesBackupStores ? backup.secondary.store : standby.secondary
         source.keyFile = standbyUsesBackupKeys ? backup.keyFile : standby.keyFile
         source.keySecretRef = standbyUsesBackupKeys ? backup.keySecretRef : standby.keySecretRef
+        if standby.store.isThere { source.slots[0] = .standby }
+        if !usesBackupStores { source.slots[1] = .standbySecondary }
+        if !standbyUsesBackupKeys { source.keyField = "spec.standby.encryption.key" }
         return source
     }
 
