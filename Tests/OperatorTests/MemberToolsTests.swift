@@ -4,6 +4,8 @@ import Controller
 import DiskIO
 import Foundation
 import ProcessesAndFiles
+import Raft
+import Storage
 import StorageDoubles
 import TestKit
 import Testing
@@ -71,6 +73,45 @@ import Testing
         #expect(try await salvage(by: "kill -9 $$").hasSuffix("failed: killed by signal 9"))
         let silent = try await salvage(by: "true")
         #expect(silent.hasPrefix("process: `snapshot salvage` printed no result"))
+    }
+
+    @Test func `an abandoned salvage ends a temporary etcd that does not serve yet`() async throws {
+        let folder = try TemporaryDirectory("abandoned")
+        defer { folder.remove() }
+        let (disk, etcd, idFile) = (FileDisk(), folder.path + "/etcd", folder.path + "/id")
+        let script = "#!/bin/sh\ncd \(folder.path); echo $$ >new; mv new id; exec sleep 50\n"
+        try disk.replace(etcd, with: Array(script.utf8))
+        try FileManager.default.setAttributes([.posixPermissions: 0o700], ofItemAtPath: etcd)
+        var copy = SurvivorCopy(
+            folder: folder.path,
+            data: folder.path + "/data",
+            name: "orders-0",
+            etcd: etcd
+        )
+        try disk.createDirectory(copy.data + "/member")
+        let wal = try WAL.create(
+            on: disk,
+            directory: copy.data + "/member/wal",
+            metadata: [0x08, 0xA1, 0x01, 0x10, 0xC1, 0x01],
+            segmentSize: 4096
+        )
+        let (term, index) = (Term(rawValue: 1), LogIndex(rawValue: 1))
+        let entry = Entry(term: term, index: index, data: [7])
+        try wal.append([entry], hardState: HardState(term: term, commit: index))
+        try wal.sync()
+        wal.close()
+        copy.isAbandoned = { FileManager.default.fileExists(atPath: idFile) }
+        let tools = MemberTools(
+            events: try FileEvents(),
+            programs: ScriptProgram(embeddedPath: ""),
+            disk: disk
+        )
+        let began = ContinuousClock.now
+        let error = await #expect(throws: OperatorError.self) { try await tools.salvage(copy) }
+        #expect(error?.what == "the cluster is stopping")
+        #expect(began.duration(to: .now) < .seconds(40))
+        let id = String(decoding: try disk.read(idFile).dropLast(), as: UTF8.self)
+        #expect(!FileManager.default.fileExists(atPath: "/proc/\(id)"))
     }
 
     @Test func `data of a recent etcd with authentication is recovered without credentials`()

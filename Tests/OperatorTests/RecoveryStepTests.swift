@@ -30,6 +30,7 @@ import Testing
 
         func salvage(_ copy: SurvivorCopy) async throws(OperatorError) -> Recovery.SourceSnapshot {
             if let error = failure.withLock({ $0 }) { throw error }
+            if copy.isAbandoned() { throw OperatorError(.process, "the cluster is stopping") }
             let snapshot = copy.folder + "/salvaged.db"
             write(snapshot)
             return Recovery.SourceSnapshot(snapshot: snapshot, hasHash: true, revision: 5, bump: 0)
@@ -383,6 +384,22 @@ import Testing
         }
         #expect(desk.known.activity.reservedSeed == nil)
         #expect(desk.names("members")?.contains { $0 >= "orders-3" } == false)
+    }
+
+    @Test func `a stop puts a deferred pre-restore backup off, and counts as no failure`()
+        async throws
+    {
+        let desk = try await deferredRestore()
+        for step in [Step.rebuild(.buildSeed), .rebuild(.retireOld)] { try await desk.run(step) }
+        var stopped = desk.known
+        stopped.want(.down)
+        try desk.directory.save(stopped)
+        let putOff = try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
+        #expect(putOff == .unchanged)
+        #expect(desk.names("saving") == nil && desk.names("backup/safety") == ["a.pending"])
+        try desk.directory.save(desk.known)
+        try await desk.run(.rebuild(.saveReplacedData(restore: "a")))
+        #expect(desk.names("backup/safety")?.sorted() == ["a.db", "a.json"])
     }
 
     @Test func `a deferred pre-restore backup skips an old member whose data has been deleted`()

@@ -27,6 +27,7 @@ extension DirectoryReplacedData {
             var saved: (member: String, revision: Int64)?
             if let pending = try directory.pendingSafetyBackup(of: restore) {
                 saved = try await save(pending, in: record)
+                if saved == nil { return nil }
             }
             try clearSavingDirectory()
             try directory.removePendingSafetyBackup(of: restore)
@@ -71,11 +72,12 @@ extension DirectoryReplacedData {
         }
     }
 
-    /// Throws `.damaged` if none of the members has usable data.
+    /// Throws `.damaged` if none of the members has usable data. Returns nil if a stop of the
+    /// cluster has ended the temporary member. That is no failure, and the next start tries again.
     private func save(
         _ pending: PendingSafetyBackup,
         in record: ClusterRecord
-    ) async throws(OperatorError) -> (member: String, revision: Int64) {
+    ) async throws(OperatorError) -> (member: String, revision: Int64)? {
         // The trash of an unmounted disk looks empty.
         if let problem = directory.sentinelProblem(record.uid) {
             throw OperatorError(.state, problem, at: directory.trash)
@@ -86,6 +88,15 @@ extension DirectoryReplacedData {
         }
         let ends = try walEnds(of: pending.sources.members)
         let ranked = DeferredSafetyBackup.rank(pending.sources.members, by: ends)
+        let wasStopped = Mutex(false)
+        let isStopped: @Sendable () -> Bool = { [directory] in
+            // A reconcile reports a record that cannot be read.
+            let isMeantToStop = (try? directory.record())?.isMeantToStop == true
+            return wasStopped.withLock { wasStopped in
+                wasStopped = wasStopped || isMeantToStop
+                return wasStopped
+            }
+        }
         for (index, member) in ranked.enumerated() {
             guard let place = try usableTrash(of: member) else { continue }
             let data = place + "/data"
@@ -94,8 +105,15 @@ extension DirectoryReplacedData {
             try checkSpace(forCopies: 2, of: data)
             let snapshot: Recovery.SourceSnapshot
             do throws(OperatorError) {
-                snapshot = try await salvage(data, of: member, etcd: etcd, in: savingDirectory)
+                snapshot = try await salvage(
+                    data,
+                    of: member,
+                    etcd: etcd,
+                    in: savingDirectory,
+                    until: isStopped
+                )
             } catch {
+                if wasStopped.withLock({ $0 }) { return nil }
                 guard error.code == .damaged else { throw error }
                 try markUnreadable(place, because: error.what)
                 continue

@@ -45,11 +45,12 @@ struct DirectoryReplacedData: ReplacedData, DirectoryPort {
         of member: String,
         etcd: String?,
         isDamaged: Bool = false,
-        in parent: String
+        in parent: String,
+        until isAbandoned: @escaping @Sendable () -> Bool = { false }
     ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         let work = "\(parent)/\(clocks.wallNow().fileName)"
         var copy = SurvivorCopy(folder: work, data: work + "/data", name: member, etcd: etcd)
-        copy.isDamaged = isDamaged
+        (copy.isDamaged, copy.isAbandoned) = (isDamaged, isAbandoned)
         do throws(OperatorError) {
             do throws(DiskError) {
                 try await directory.disk.copy(data, to: copy.data)

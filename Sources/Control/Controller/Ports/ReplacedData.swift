@@ -35,7 +35,7 @@ package protocol ReplacedData: Sendable {
 
     /// Makes the snapshot and hands it to the next backup. It runs beside reconciles.
     ///
-    /// - Returns: Nil if there was nothing left to do.
+    /// - Returns: Nil if there was nothing left to do, or a stop of the cluster has put it off.
     func saveData(
         replacedBy restore: String,
         in record: ClusterRecord

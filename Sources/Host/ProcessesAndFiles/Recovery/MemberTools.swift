@@ -146,7 +146,11 @@ package struct MemberTools: RecoveryTools {
             // Nobody else would end it if the operator exits meanwhile.
             let killSwitch = try KillSwitch(for: process)
             defer { withExtendedLifetime(killSwitch) {} }
-            var revision = await member.revision(of: process)
+            var revision = await member.revision(of: process, until: copy.isAbandoned)
+            if revision == nil, copy.isAbandoned() {
+                try await process.end(patience: .seconds(1))
+                throw OperatorError(.process, "the cluster is stopping")
+            }
             try await process.end(patience: .seconds(60))
             if Task.isCancelled { throw OperatorError(.process, "the operator is stopping") }
             if revision == nil {

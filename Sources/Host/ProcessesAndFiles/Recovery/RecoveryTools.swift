@@ -32,7 +32,7 @@ package protocol RecoveryTools: Sendable {
     ) async throws(OperatorError) -> Int64
 }
 
-package struct SurvivorCopy: Hashable, Sendable {
+package struct SurvivorCopy: Sendable {
     /// The directory for the salvage's output and logs.
     package var folder: String
     /// The value of `--data-dir`.
@@ -43,6 +43,8 @@ package struct SurvivorCopy: Hashable, Sendable {
     package var etcd: String?
     /// Take what can be read, and report where that ends.
     package var isDamaged = false
+    /// Asked while a temporary member runs. Once true, it stays so, and the salvage fails.
+    package var isAbandoned: @Sendable () -> Bool = { false }
 
     package init(folder: String, data: String, name: String, etcd: String?) {
         self.folder = folder

@@ -65,13 +65,18 @@ package struct TemporaryMember: Sendable {
 
     /// Waits until the member serves, and returns its revision. Returns nil if the process exits,
     /// makes no progress for five minutes, has not served after an hour, or the task is canceled.
-    package func revision(of process: ToolProcess) async -> Int64? {
+    ///
+    /// - Parameter isAbandoned: Ends the wait too.
+    package func revision(
+        of process: ToolProcess,
+        until isAbandoned: () -> Bool = { false }
+    ) async -> Int64? {
         let members = EtcdMembers(group: MultiThreadedEventLoopGroup.singleton, access: access)
         let limit = monotonicNow() + .seconds(3600)
         var deadline = monotonicNow() + .seconds(300)
         var processed: Int64 = 0
         var revision: Int64?
-        while !process.hasEnded, monotonicNow() < deadline, !Task.isCancelled {
+        while !process.hasEnded, monotonicNow() < deadline, !Task.isCancelled, !isAbandoned() {
             let probe = await members.look(at: [clientURL]).first?.probe
             // With authentication enabled, etcd denies a read only after applying its whole log.
             if let probe, probe.isServing || probe.verdict == .denied { revision = probe.revision }
