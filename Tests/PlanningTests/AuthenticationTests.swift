@@ -89,11 +89,36 @@ import Testing
         #expect(plan(seen).steps.isEmpty)
         let degraded = report(seen).condition(.degraded)
         #expect(degraded?.reason == "LoginFailed")
-        #expect(degraded?.message.contains("spec.auth.rootPassword") == true)
+        let step = "rejected; set spec.auth.rootPassword to root's current password"
+        #expect(degraded?.message.hasSuffix(step) == true)
         #expect(seen.refusal?.hasSuffix("): \(degraded?.message ?? "")") == true)
         // With root's password, the operator repairs its user although every member denies it.
         seen.auth?.isLockedOut = false
         #expect(plan(seen).steps == [.updateRootUsers])
+    }
+
+    @Test func `after a client enables authentication, the status reports no outage`() {
+        var seen = DryRun().seen
+        seen.auth = AuthObservation(isEnabled: true)
+        #expect(seen.lockout == nil)
+        seen.memberList = nil
+        for index in seen.members.indices {
+            seen.members[index].probe.verdict = .denied
+            seen.members[index].servingSince = nil
+            seen.members[index].failingSince = seen.now.monotonic - .seconds(60)
+        }
+        let cause =
+            "authentication is on, and the operator has no user; name a user with the root role in "
+            + "spec.auth.credentialsFile"
+        let shown = report(seen)
+        #expect(plan(seen).steps.isEmpty)
+        #expect(shown.phase == "Running" && shown.plan?.reason == cause)
+        #expect(shown.condition(.degraded)?.reason == "LoginFailed")
+        #expect(shown.condition(.available)?.status == .unknown)
+        #expect(!shown.conditions.contains { $0.message.contains("0 of 3") })
+        #expect(!(shown.warnings ?? []).contains { $0.contains("spec.auth.enabled") })
+        let asked = seen.requestingReplacement(of: "orders-1").map { plan($0) }
+        #expect(asked?.replacement?.refusal?.contains(cause) == true)
     }
 
     @Test

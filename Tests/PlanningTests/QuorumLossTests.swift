@@ -218,7 +218,11 @@ import Testing
         #expect(seen.view.restoreToFetch?.id == "data-loss-1")
         seen.spec.healing.dataLoss.policy = .never
         #expect(plan(seen).blockedBy == .everythingLost)
-        #expect(plan(seen).reason.contains("backup full-1 with `etcd-operator restore orders`"))
+        #expect(plan(seen).reason.hasSuffix("backup full-1 with `etcd-operator restore orders`"))
+        // The wait keeps its remedy when the plan words its reason differently from the note.
+        var reworded = plan(seen)
+        reworded.reason = "no data is left"
+        #expect(reworded.waits(seen).first?.remedy == .restoreOrRecreate(backup: "full-1"))
     }
 
     @Test(arguments: [Probe.Verdict.noLeader, .unreachable])

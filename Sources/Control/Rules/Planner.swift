@@ -192,10 +192,15 @@ extension ClusterView {
             let isRecent = starting.contains { member in
                 member.observed.startedAt.map { elapsed(since: $0) < .seconds(10) } ?? false
             }
+            let delay = Duration.milliseconds(isRecent ? 200 : 500)
+            if let why = seen.lockout?.message, starting.allSatisfy({ $0.health == .denied }) {
+                let what = "a password that the members accept"
+                return Proposal.wait(for: what, because: why, .running, recheckAfter: delay).plan
+            }
             return Proposal.wait(
                 for: "\(first.name) to become healthy",
                 because: "\(starting.count) of \(total) not healthy",
-                recheckAfter: .milliseconds(isRecent ? 200 : 500)
+                recheckAfter: delay
             ).plan
         }
         let halt = findings.notes.first { $0.reason == .rolloutHalted }

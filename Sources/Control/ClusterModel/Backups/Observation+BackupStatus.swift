@@ -35,7 +35,7 @@ extension Observation {
     private var backupObstacle: String? {
         if let obstacle = obstacle(to: .backups) { return obstacle.message }
         if spec.replicas == 0 { return "the cluster is down" }
-        return VoterSet(self).hasQuorum ? nil : "the cluster has no quorum"
+        return VoterSet(self).hasQuorum ? nil : lackOfQuorum
     }
 
     /// Nil if the spec names no store.

@@ -42,6 +42,10 @@ extension ClusterStatus {
         if isExternal {
             let others = (seen.confirmedList?.voters ?? 0) - voters
             if others > 0 { health += "; the operator has no working URL for \(others) more" }
+        } else if mayServe, let lockout = seen.lockout {
+            health =
+                "the members may be serving clients, but the operator only restarts those that "
+                + "exit, because \(lockout.message)"
         } else if mayServe {
             health += "; the operator only restarts exited members, because \(seen.refusal ?? "")"
         }

@@ -106,26 +106,20 @@ extension Remedy {
         case .removeVoter(let voter, let id):
             "remove it (`etcdctl member remove \(voter)`), or stop it permanently and "
                 + approve(id)
-        case .restoreOrRecreate(let name):
-            "put the data back, "
-                + (name.map { "restore backup \($0) with `\(program) restore \(cluster.argument)`" }
-                    ?? "name a backup in spec.restore")
-                + ", or delete the cluster\(remains) and recreate it"
+        case .restoreOrRecreate(let name?):
+            "restore backup \(name) with `\(program) restore \(cluster.argument)`"
+        case .restoreOrRecreate(nil):
+            "if no copy of the data is left, delete the cluster\(remains) and recreate it"
         case .acceptDamage(let id):
             "to continue with the newest data that can be read, which may lose acknowledged "
                 + "writes, \(approve(id))"
         case .saveDeletedFiles:
             "save it before the process exits (`etcdctl snapshot save`; for real etcd, copy the "
                 + "deleted `db` that the process holds open) and restore from the copy"
-        case .providePassword(let field, let isAuthWanted, let hasExtraFlags):
-            "put its saved passwords back, set "
-                + (isAuthWanted ? "" : "spec.auth.enabled to true and ")
-                + "spec.auth.rootPassword to root's current password, name a root user in "
-                + "\(field), or "
-                + (hasExtraFlags
-                    ? "revert a flag in spec.settings.extraArgs that breaks logins"
-                    : "as a last resort restore a backup, which rolls back every write since, "
-                        + "until `restore --undo` returns them")
+        case .providePassword(let field, nil): "name a user with the root role in \(field)"
+        case .providePassword(_, let isAuthWanted?):
+            "set \(isAuthWanted ? "" : "spec.auth.enabled to true and ")"
+                + "spec.auth.rootPassword to root's current password"
         case .findRecordOrStartOver:
             "put the record back (check that its storage is available), or to start over and lose "
                 + "the old data, stop any process named here, and remove what is left of the data"

@@ -64,8 +64,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     case acceptDamage(clusterID: String)
     /// A member runs on deleted files.
     case saveDeletedFiles
-    /// The operator is locked out. The last resort is a restore, unless flags may be the cause.
-    case providePassword(credentialsField: String, isAuthWanted: Bool, hasExtraFlags: Bool)
+    /// The operator is locked out. `isAuthWanted` is nil if a user manages authentication.
+    case providePassword(credentialsField: String, isAuthWanted: Bool?)
     /// The record is missing, and data may be left.
     case findRecordOrStartOver
     /// The record is missing, and only these PVCs without a volume are left.

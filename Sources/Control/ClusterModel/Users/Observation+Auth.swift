@@ -14,17 +14,28 @@ extension Observation {
 
     /// Nil if the operator knows a valid password.
     package var lockout: Note? {
-        guard auth?.isLockedOut == true else { return nil }
+        guard auth?.isLockedOut == true || lacksUser else { return nil }
         let remedy = Remedy.providePassword(
             credentialsField: credentialsField,
-            isAuthWanted: spec.auth.enabled == true,
-            hasExtraFlags: hasExtraFlags
+            isAuthWanted: spec.auth.enabled
         )
-        let what = "authentication is on, and the operator's passwords are lost or rejected"
+        let cause =
+            lacksUser ? "the operator has no user" : "the operator's passwords are lost or rejected"
+        let what = "authentication is on, and \(cause)"
         var note = Note(.degraded, .loginFailed, advised(what, remedy))
         note.remedy = remedy
         return note
     }
+
+    /// A client has turned authentication on. The operator has no password to try.
+    private var lacksUser: Bool {
+        auth?.isEnabled == true && spec.auth.enabled == nil && !spec.auth.hasCredentials
+            && serving.isEmpty
+            && members.contains { $0.probe.verdict == .denied && !$0.probe.failedHandshake }
+    }
+
+    /// Why the operator sees no quorum. Members that lock it out may well have one.
+    package var lackOfQuorum: String { lockout?.message ?? "the cluster has no quorum" }
 
     /// The members may run with extra flags, which can lock the operator out too.
     var hasExtraFlags: Bool {

@@ -83,7 +83,7 @@ extension DisruptionBudget {
             return "it is an original member, which the adoption removes"
         }
         guard cluster.record.activity.hasBootstrapped else { return "the cluster is bootstrapping" }
-        guard voters.hasQuorum else { return "the cluster has no quorum" }
+        guard voters.hasQuorum else { return cluster.seen.lackOfQuorum }
         if let other = cluster.members.first(where: { $0.directoryOwner != nil }) {
             return "another member's directory is at the path of \(other.name)"
         }

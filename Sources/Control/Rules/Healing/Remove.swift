@@ -26,7 +26,7 @@ extension ClusterView {
         else { return [] }
         let name = member.name
         guard let list, voters.hasQuorum else {
-            let message = "cannot remove \(name) (\(departure.why)): the cluster has no quorum"
+            let message = "cannot remove \(name) (\(departure.why)): \(seen.lackOfQuorum)"
             findings.note(.degraded, .departureHeld, message)
             return []
         }

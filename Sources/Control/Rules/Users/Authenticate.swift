@@ -33,6 +33,9 @@ extension ClusterView {
         if spec.auth.enabled == nil, let problem = seen.auth?.problem {
             findings.note(.unmet, .passwordUnusable, problem)
         }
+        if spec.auth.enabled == nil, isMeantToRun, let lockout = seen.lockout {
+            findings.add(lockout)
+        }
         guard let isWanted = spec.auth.enabled, record.activity.hasBootstrapped, isMeantToRun else {
             return
         }

@@ -93,7 +93,7 @@ extension ClusterView {
     private var restoreBlocker: String? {
         // A restore that sets or disables the passwords lets a locked-out operator in again.
         let auth = RestoredAuth(spec.auth, isEmbeddedRestore: false)
-        let denial = seen.lockout != nil && auth != .kept ? nil : seen.refusal
+        let denial = seen.auth?.isLockedOut == true && auth != .kept ? nil : seen.refusal
         return dataInUse ?? unreadableDirectory ?? denial ?? unmanagedVoterBlocker
     }
 
