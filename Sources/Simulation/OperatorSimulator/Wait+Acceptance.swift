@@ -4,11 +4,16 @@ import Rules
 
 extension Wait {
     package static let acceptance = "advice is accepted in the state that prints it"
+}
 
-    /// Why the command in this wait's advice would be refused; nil if it would be accepted.
-    fileprivate func refusal(in seen: Observation) -> String? {
+extension Remedy {
+    /// Why the command in this advice would be refused, or would not do what the advice says. Nil
+    /// if it would be accepted, as far as the observed state tells.
+    package func refusal(in seen: Observation) -> String? {
         guard case .read(let record) = seen.record else { return nil }
-        switch remedy {
+        let spec = seen.spec
+        let lackOfStore = spec.backup.store.isThere ? nil : "the cluster has no backup store"
+        switch self {
         case .replace(let name), .makeRoom(let name):
             guard let asked = seen.requestingReplacement(of: name) else { return "it has no ID" }
             return Rules.plan(asked).replacement?.refusal
@@ -20,18 +25,47 @@ extension Wait {
             return record.member(name)?.id?.description == id ? nil : "\(id) is not \(name)'s ID"
         case .stopMember(let name, _):
             return record.member(name) == nil ? "there is no member \(name)" : nil
-        // These are edits of the spec, or are not addressed to the operator.
-        default: return nil
+        case .upgradeMembers(let isPinned, let isScaledDown, let isDown):
+            if !isPinned, spec.image != nil { return "a restart keeps spec.image" }
+            let staysStopped =
+                record.desired == .down && !isDown
+                || spec.replicas == 0 && record.activity.hasStarted && !isScaledDown
+            return staysStopped ? "a stopped cluster does not roll out" : nil
+        case .restoreIntoNewCluster(let hasStore): return hasStore ? lackOfStore : nil
+        case .restoreOrRecreate(.some):
+            let floor = record.activity.hasBootstrapped ? seen.floorViolation : nil
+            return record.obstacleToRestore ?? floor
+        case .takeOverOrDeleteCluster, .takeOverFromOtherCluster:
+            return record.activity.hasBootstrapped ? lackOfStore : "the cluster has never served"
+        case .deleteBackupsOfEarlierCluster(let uid):
+            return uid == record.uid ? "\(uid) is the cluster's own UID" : lackOfStore
+        case .deleteDamagedBackup, .deleteUnencryptedBackups: return lackOfStore
+        // These name no command, one that only reads, or a deletion, which every state accepts.
+        case .asStated, .investigate, .inspectPod, .restoreOrRecreate(nil): return nil
+        // The user chooses the new value of a field.
+        case .correctSpec, .revertSettings, .providePassword, .restoreFromVoter: return nil
+        // These are addressed to Kubernetes, the machine or etcd, or offer an edit instead.
+        case .addCapacity, .addNodeOrShare, .addNodeOrShareZone, .addNodeOrLeaveZone,
+            .addNodeForRestore, .raiseQuotaForRestore, .uncordon, .provideVolume,
+            .deleteUnusedClaim, .placeWorkPod, .admitPod, .saveDeletedFiles,
+            .findRecordOrStartOver, .deleteUnboundClaims, .deleteTrash, .deleteTrashedClaims:
+            return nil
         }
     }
 }
 
 extension Plan {
-    /// What is wrong with the advice of the first wait, which is the one that a stall shows.
+    /// What is wrong with the advice of the first wait, which is the one that a stall shows, or
+    /// with that of a warning about an earlier cluster's backups.
     package func refusedAdvice(_ seen: Observation) -> String? {
-        guard let wait = waits(seen).first, let why = wait.refusal(in: seen) else {
-            return nil
+        let leftovers = seen.backups?.succession?.leftovers ?? []
+        let remedies: [Remedy] =
+            waits(seen).prefix(1).map(\.remedy)
+            + leftovers.map { .deleteBackupsOfEarlierCluster(uid: $0.uid) }
+        for remedy in remedies {
+            guard let why = remedy.refusal(in: seen) else { continue }
+            return "the status advises \(remedy), but \(why)"
         }
-        return "the status advises \(wait.remedy), but \(why)"
+        return nil
     }
 }
