@@ -425,7 +425,7 @@ spec:
                     default: {}
                   separateMetricsPort:
                     type: boolean
-                    description: 'If true, each member also serves its metrics and health checks on a port without TLS that serves no keys: 2384 on Kubernetes, and status.members[].metricsURL on one machine. Defaults to true, but to false for a cluster created before 0.6.0.'
+                    description: 'If true, each member also serves its metrics and health checks on a port without TLS that serves no keys: 2384 on Kubernetes, and status.members[].metricsURL on one machine. Defaults to true for a new cluster. An existing one keeps what it has.'
                   extraArgs:
                     type: object
                     maxProperties: 64
@@ -1268,7 +1268,7 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     x-kubernetes-list-type: atomic
-                    description: Who may connect to the client port, as in a NetworkPolicy. Include Prometheus, which scrapes that port. Defaults to all Pods in the cluster's namespace.
+                    description: Who may connect to the client and metrics ports, as in a NetworkPolicy. Include Prometheus. Defaults to all Pods in the cluster's namespace.
               backup:
                 type: object
                 description: Backup schedule, store and retention.
@@ -1277,7 +1277,7 @@ spec:
                     type: string
                     pattern: ^(|\s*((CRON_)?TZ=[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}\s+)?(@(?i:hourly|daily|midnight|weekly|monthly|yearly|annually)|@every\s+([0-9]+(\.[0-9]{1,3})?(d|h|ms|m|s))+|([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?(,([*?]|[0-5]?[0-9](-[0-5]?[0-9])?)(/[1-9][0-9]{0,3})?)*\s+([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?(,([*?]|([01]?[0-9]|2[0-3])(-([01]?[0-9]|2[0-3]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|[12][0-9]|3[01])(-(0?[1-9]|[12][0-9]|3[01]))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC))(-(0?[1-9]|1[0-2]|(?i:JAN|FEB|MAR|APR|MAY|JUN|JUL|AUG|SEP|OCT|NOV|DEC)))?)(/[1-9][0-9]{0,3})?)*\s+([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?(,([*?]|(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT))(-(0?[0-7]|(?i:SUN|MON|TUE|WED|THU|FRI|SAT)))?)(/[1-9][0-9]{0,3})?)*)\s*)$
                     maxLength: 256
-                    description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`. If unset, a cluster with a store gets @hourly, except that a clone gets none, and one that had a store before 0.6.0 keeps what it had.
+                    description: When to take full backups, as a cron expression (minute, hour, day of month, month, day of week). The first backup is taken as soon as the cluster is available. After missed runs, one backup is taken as soon as possible. If empty, take backups with `etcd-operator backup create`. If unset, a cluster with a store gets @hourly, except that a clone gets none. A cluster keeps the default that it got with its first store.
                   timeZone:
                     type: string
                     pattern: ^[A-Za-z0-9][A-Za-z0-9/_+-]{0,63}$
@@ -1662,13 +1662,13 @@ spec:
                     properties:
                       enabled:
                         type: boolean
-                        description: If true, every change between full backups is saved to the delta log. Requires a backup store. The delta log starts from a full backup, which is taken immediately. If unset, it is true with a store, except that a clone gets false, and a cluster that had a store before 0.6.0 keeps what it had.
+                        description: If true, every change between full backups is saved to the delta log. Requires a backup store. The delta log starts from a full backup, which is taken immediately. If unset, it is true with a store, except that a clone gets false. A cluster keeps the default that it got with its first store.
                       window:
                         type: string
                         pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                         minLength: 1
                         maxLength: 32
-                        description: How long to keep the delta log. It is cut at a full backup, and never after the second newest. It also ends with the oldest backup that spec.backup.retention keeps. If unset, it is the retention's window if that is set, or else 2d. A cluster that had a store before 0.6.0 has no limit but its oldest backup.
+                        description: How long to keep the delta log. It is cut at a full backup, and never after the second newest. It also ends with the oldest backup that spec.backup.retention keeps. If unset, it is the retention's window if that is set, or else 2d. A cluster keeps the default that it got with its first store.
                         x-kubernetes-validations:
                         - rule: '[(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, (time >= duration(''24h'') && time <= duration(''87600h'')))'
                           message: must be a duration from 1d to 3650d in whole seconds, such as 7d
