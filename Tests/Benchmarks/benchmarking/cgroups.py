@@ -23,3 +23,9 @@ def memory_limit(mebibytes: int) -> Iterator[Command]:
         yield ["sh", "-c", 'echo $$ >"$0" && exec "$@"', group / "cgroup.procs"]
     finally:
         group.rmdir()
+
+
+def oom_kills(prefix: Command) -> int:
+    """How many processes the kernel has killed at the limit that `memory_limit` yielded."""
+    lines = Path(prefix[-1]).with_name("memory.oom_control").read_text().splitlines()
+    return int(dict(line.split() for line in lines)["oom_kill"])

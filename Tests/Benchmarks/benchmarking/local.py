@@ -39,8 +39,8 @@ class Operator:
     def run(self, *arguments: str | Path) -> str:
         return run(*self.command(*arguments))
 
-    def start(self) -> int:
-        command = self.command("run", self.specs)
+    def start(self, prefix: Command = ()) -> int:
+        command = [*prefix, *self.command("run", self.specs)]
         self.process = daemon(command, self.log, self.environment, session=True)
         return self.process.pid
 
