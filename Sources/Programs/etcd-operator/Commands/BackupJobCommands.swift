@@ -88,6 +88,8 @@ struct BackupFollow: AsyncParsableCommand {
     @OptionGroup var job: JobOptions
 
     func run() async throws {
+        // Otherwise a large revision takes twice its size, and the job keeps much of that.
+        returnLargeBuffersToSystem()
         let directory = try job.state.open()
         let own = directory.cluster(job.namespace.name(cluster))
         try await DeltaJob(of: own, in: directory, memberBinary: job.memberBinary).run()
