@@ -188,6 +188,54 @@ extension EndToEndTests {
             }
         }
 
+        @Test
+        func `after its writer dies twice at one revision, the delta log goes on from a backup`()
+            async throws
+        {
+            // A writer then holds a few MiB unsaved, as while it receives a large revision.
+            let fields = Self.store.replacing("flushInterval: 1s", with: "flushInterval: 10m")
+            try await LoadedCluster.with(.ours, fields) { loaded in
+                let log = "\(loaded.folder)/backup/log"
+                try await eventually("the writer has caught up", within: .seconds(60)) {
+                    let names = fileNames(in: log)
+                    return names.contains("state.json") && !names.contains("attempts.json")
+                }
+                var last: Int64 = 0
+                try await loaded.behindTheOperatorsBack {
+                    kill(try loaded.logWriter(), SIGKILL)
+                    try await loaded.put(mebibytes: 5)
+                    last = try await loaded.put("answer", "skipped")
+                    for count in 1...2 {
+                        let state = "--state-dir=\(loaded.cluster.stateDirectory)"
+                        let writer = try Program(
+                            "\(builtPrograms())/etcd-operator",
+                            ["backup", "follow", "quickstart", state]
+                        )
+                        defer { writer.signal(SIGKILL) }
+                        try await eventually("attempt \(count) is noted", within: .seconds(60)) {
+                            let note = try? readStatus("\(log)/attempts.json")
+                            return note?["count"] as? Int == count
+                        }
+                        try await Task.sleep(for: .seconds(2))
+                        writer.signal(SIGKILL)
+                        #expect(try await writer.waitForExit() == 128 + SIGKILL)
+                    }
+                }
+                try await eventually("the gap is reported and bridged", within: .seconds(120)) {
+                    let backup = try loaded.status()["backup"] as? [String: Any]
+                    let message = (backup?["log"] as? [String: Any])?["message"] as? String ?? ""
+                    let revision = backup?["revision"] as? Int64 ?? 0
+                    return message.contains("killed twice at revision") && revision >= last
+                }
+                let later = try await loaded.put("answer", "logged")
+                try await loaded.put(mebibytes: 9)
+                try await eventually("the log goes on", within: .seconds(60)) {
+                    try loaded.savedRevision() >= later
+                }
+                #expect(try await loaded.look("cat", "\(later)", "answer") == "logged\n")
+            }
+        }
+
         /// Safety rule 29: single writer.
         @Test func `continuous backup stops when another operator takes over the backup store`()
             async throws
@@ -340,6 +388,16 @@ extension LoadedCluster {
         )
         #expect(outcome.status == 0, "\(outcome.errors)")
         return outcome.output
+    }
+
+    /// Writes a value of 1 MiB that many times.
+    fileprivate func put(mebibytes: Int) async throws {
+        var request = PutRequest()
+        request.key = Data("large".utf8)
+        request.value = Data(count: 1 << 20)
+        let client = try client()
+        for _ in 0..<mebibytes { _ = try await client.put(request) }
+        await client.close()
     }
 
     /// Returns the revision of the write.

@@ -133,7 +133,7 @@ struct DeltaSession: Sendable {
         var last = host.clocks.monotonicNow()
         var answered = last
         var term: UInt64 = 0
-        var hasRead = false
+        var firstRead: Int64?
         let directory = LogDirectory(of: cluster.backups)
         do throws(OperatorError) {
             try writer.tell()
@@ -147,8 +147,9 @@ struct DeltaSession: Sendable {
                         try writer.recordDivergence()
                         return .failed(OperatorError(reverted: record, evidence))
                     }
-                    let missed = hasRead ? [] : writer.samples(from: start, before: read.moment)
-                    hasRead = true
+                    let isFirst = firstRead == nil
+                    let missed = isFirst ? writer.samples(from: start, before: read.moment) : []
+                    if isFirst { firstRead = read.moment.revision }
                     for moment in missed + [read.moment] { await collector.add(moment) }
                     writer.remember(read.moment)
                     writer.note(read)
@@ -161,9 +162,11 @@ struct DeltaSession: Sendable {
                 if read == nil, host.clocks.monotonicNow() - answered >= timeout {
                     return .lost(await collector.saved + 1, "the member does not respond to reads")
                 }
+                let received = await collector.received
                 let size = await collector.byteCount
-                // A large revision can still kill this job while it is saved.
-                let isPast = await collector.received >= start && size < 4 << 20
+                // The revision that killed the last job may follow small ones, and can still kill
+                // this job while it is saved.
+                let isPast = received >= max(start, firstRead ?? .max) && size < 4 << 20
                 if isPast { try directory.forgetAttempts() }
                 if isLast || size >= min(spec.flushSize.bytes, DeltaSession.maxBufferedBytes)
                     || host.clocks.monotonicNow() - last >= spec.flushInterval

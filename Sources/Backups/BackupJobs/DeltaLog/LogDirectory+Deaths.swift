@@ -4,7 +4,8 @@ import DiskIO
 import ProcessesAndFiles
 
 /// A revision can be too large for a job's memory. The kernel then kills each job that asks for it,
-/// and none of them can report that. So a job leaves a note until it is past its first revision.
+/// and none of them can report that. So a job leaves a note until it has caught up, or has saved a
+/// segment.
 extension LogDirectory {
     private struct Attempts: Codable {
         let timelineName: String
