@@ -116,6 +116,18 @@ import Testing
         }
     }
 
+    @Test func `deleting an Azure blob that has snapshots suggests a fix`() async throws {
+        let proxy = try await ScriptedServer { _ in
+            .init(status: 409, headers: [("x-ms-error-code", "SnapshotsPresent")])
+        }
+        defer { Task { await proxy.close() } }
+        try await CloudStores.with(.azure) { stores in
+            let store = stores.open(proxy: proxy)
+            let message = expectFailure(.denied, "--delete-snapshots") { try store.remove("a/1") }
+            #expect(message.contains("a/1: the blob has snapshots"))
+        }
+    }
+
     @Test
     func `a retried Azure upload sends again only the blocks whose content differs`() async throws {
         try await CloudStores.with(.azure) { stores in

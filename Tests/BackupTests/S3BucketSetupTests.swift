@@ -242,6 +242,18 @@ import Testing
         #expect(requests.isEmpty)
     }
 
+    @Test func `an S3 directory bucket is refused without a request`() async throws {
+        let requests = try await Self.run(
+            configure: { $0.bucket = "backups--use1-az4--x-s3" },
+            server: { Self.accept($0) },
+            body: { store in
+                expectFailure(.misconfigured, "is a directory bucket") { try store.list("a") }
+                expectFailure(.misconfigured, "general purpose") { try store.create("a", [1]) }
+            }
+        )
+        #expect(requests.isEmpty)
+    }
+
     @Test(arguments: [("/", "/backups/a"), ("/storage/s3/", "/storage/s3/backups/a")])
     func `an endpoint may have a path and a trailing slash`(
         path: String,
