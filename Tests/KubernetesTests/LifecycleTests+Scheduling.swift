@@ -8,7 +8,7 @@ import Testing
 
 extension LifecycleTests {
     /// Binds the PVC to a volume that the nodes with this label can use.
-    private func bind(_ claim: Object, to key: String, _ value: String) {
+    func bind(_ claim: Object, to key: String, _ value: String) {
         let name = Object.string("pv-\(claim.name)")
         var volume: Object = ["metadata": ["name": name]]
         volume["spec", "nodeAffinity", "required"] = Nodes.selector(key, "In", [value])
