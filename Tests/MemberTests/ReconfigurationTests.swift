@@ -9,8 +9,14 @@ import Testing
 
 /// Membership changes.
 @Suite struct ReconfigurationTests {
-    private func settledWorld(_ members: Int, seed: UInt64) throws -> (World, leader: Int) {
-        let world = try World(members: members, seed: seed)
+    private func settledWorld(
+        _ members: Int,
+        seed: UInt64,
+        _ options: WorldOptions = WorldOptions()
+    ) throws -> (World, leader: Int) {
+        var options = options
+        options.members = members
+        let world = try World(Seed(seed), options)
         try world.startAll()
         let isSettled = world.run(atMost: 20_000) {
             world.leader.map { leader in
@@ -79,6 +85,38 @@ import Testing
         #expect(write.result == nil)
         let isQuiet = world.converges(within: 20_000)
         #expect(isQuiet)
+        #expect(world.violations.isEmpty)
+    }
+
+    @Test(arguments: 1...3)
+    func `a learner joins with one slow snapshot, while writes exceed its allowance of the log`(
+        seed: UInt64
+    ) throws {
+        var options = WorldOptions()
+        (options.snapshotCount, options.catchUpEntries) = (5, 1)
+        (options.laggardBytes, options.catchUpBytes, options.logMemoryBytes) = (32 << 10, 0, 0)
+        options.transferTime = 10_000
+        let (world, leader) = try settledWorld(3, seed: seed, options)
+        // Six times the allowance is written during the transfer.
+        func write() {
+            world.put("k", String(repeating: "v", count: 2 << 10), on: leader)
+            world.run(milliseconds: 100)
+        }
+        for _ in 0..<50 { write() }
+        let answer = try add("http://n4:2380", isLearner: true, to: world, via: leader)
+        let learner = try #require(try answer?.get()).added.id
+        let index = world.addMachine("n4", learner)
+        try world.start(index)
+        for _ in 0..<90 { write() }
+        #expect(world.stage.occasions[.snapshotTaken] == 0)
+        for _ in 0..<60 { write() }
+
+        world.machines[leader].member?.promoteMember(learner) { _ in }
+        for _ in 0..<10 { write() }
+        let joined = try #require(world.machines[index].member)
+        #expect(joined.membership.member(learner)?.isLearner == false)
+        #expect(world.stage.occasions[.snapshotSent] == 1)
+        #expect(world.stage.occasions[.logRead] > 0)
         #expect(world.violations.isEmpty)
     }
 
