@@ -3,9 +3,10 @@ import Testing
 
 extension EndToEndTests {
     /// The commands that read a snapshot file or a data directory, without an operator.
+    /// etcd 3.6 and 3.7 come from `ETCD_RELEASES`.
     @Suite(.enabled(if: Etcdctl.isThere, Etcdctl.missing), .timeLimit(.minutes(10)))
     struct SnapshotFileTests {
-        @Test(arguments: Kind.firstOrAll([.current, .v3_5, .v3_4]))
+        @Test(arguments: Kind.firstOrAll([.current, .v3_5, .v3_4]) + [Kind.v3_6, .v3_7])
         func `the files of an etcd are read without a state directory, and stay unchanged`(
             kind: Kind
         ) async throws {
