@@ -78,6 +78,12 @@ import Testing
         #expect(errors.first?.contains("a.yaml:4:17: error: found a no-break space") == true)
     }
 
+    @Test func `curly quotes around a value are refused, unless they are quoted too`() {
+        let errors = file("backup: {store: {file: {path: “backups”}}}").errors
+        #expect(errors.first?.contains("found curly quotes") == true)
+        #expect(file("backup: {store: {file: {path: '“backups”'}}}").errors.isEmpty)
+    }
+
     @Test func `a spec that fits this machine has no warnings`() throws {
         let fitting = file(
             "engine: {type: etcd, etcd: {binary: sh}}, network: {address: localhost}, "

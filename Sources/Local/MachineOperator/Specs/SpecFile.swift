@@ -42,7 +42,9 @@ package struct SpecFile: Hashable, Sendable {
                 warnings += decoded.warnings.map { $0.described(in: path) }
                 return decoded.resource
             }
-            let documents = try Node.parse(bytes).filter { !$0.isNull }.map { FieldTree($0) }
+            let nodes = try Node.parse(bytes).filter { !$0.isNull }
+            for node in nodes where node.isOwnResource { try node["spec"]?.refuseCurlyQuotes() }
+            let documents = nodes.map { FieldTree($0) }
             isManifest = documents.contains { ManifestObject.isManifest($0) }
             let fileName = path.lastComponent.lowercased()
             let isKustomization = fileName.prefix { $0 != "." } == "kustomization"
@@ -123,5 +125,25 @@ package struct SpecFile: Hashable, Sendable {
     static func doubled(_ resources: [some Resource]) -> [ClusterName] {
         let names = resources.map(\.metadata.clusterName)
         return Set(names).sorted().filter { name in names.count { $0 == name } > 1 }
+    }
+}
+
+extension Node {
+    fileprivate var isOwnResource: Bool {
+        guard case .scalar(let version)? = self["apiVersion"]?.content else { return false }
+        return version.text.hasPrefix(EtcdCluster.group + "/")
+    }
+
+    /// Word processors replace straight quotes, and YAML takes the curly ones for part of a value.
+    fileprivate func refuseCurlyQuotes() throws(YAMLError) {
+        switch content {
+        case .sequence(let items): for item in items { try item.refuseCurlyQuotes() }
+        case .mapping(let pairs): for pair in pairs { try pair.value.refuseCurlyQuotes() }
+        case .scalar(let scalar):
+            let ends = [scalar.text.first, scalar.text.last]
+            guard scalar.style == .plain, ends == ["“", "”"] || ends == ["‘", "’"], let mark
+            else { return }
+            throw YAMLError("found curly quotes around a value; use straight ones", at: mark)
+        }
     }
 }
