@@ -67,6 +67,43 @@ extension EndToEndTests {
             await site.stop()
         }
 
+        @Test func `with --stop-on-exit, continuous backup saves the last write and ends`()
+            async throws
+        {
+            let folder = try TemporaryDirectory("etcd-operator-external")
+            defer { folder.remove() }
+            let etcd = Machine(
+                .current,
+                number: 0,
+                ports: freePorts(2)[...],
+                folder: folder.path,
+                flags: []
+            )
+            try etcd.start("\(etcd.name)=\(etcd.peer)", state: "new")
+            try await etcd.waitUntilServing()
+            let fields = "external: { endpoints: \([etcd.client]) }"
+            let spec = Self.externalSpec(fields, in: folder.path)
+            let site = try RunningCluster(spec: spec, arguments: ["--stop-on-exit"])
+            func put(_ key: String) async throws {
+                try await Kind.current.run(
+                    "etcdctl",
+                    ["--endpoints=\(etcd.client)", "put", key, "x"]
+                )
+            }
+            _ = try await site.awaitTimeline(1)
+            try await put("/first")
+            try await site.awaitLog(2, timeline: 1)
+            try await put("/last")
+            site.controller.signal(SIGINT)
+            #expect(try await site.controller.waitForExit() == 0)
+            try await put("/late")
+            // Longer than a flush interval.
+            try await Task.sleep(for: .seconds(4))
+            let log = try await site.operatorCommand("backup", "log", "outside", "--prefix", "/")
+            #expect(log.output.contains("/last") && !log.output.contains("/late"), "\(log.output)")
+            await site.stop()
+        }
+
         @Test
         func `undelete restores a deleted Kubernetes namespace's keys, and keeps newer keys`()
             async throws

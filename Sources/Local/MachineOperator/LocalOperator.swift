@@ -1,4 +1,5 @@
 import Adapters
+import BackupJobs
 import ClusterAPI
 import ClusterModel
 package import Controller
@@ -59,6 +60,14 @@ package final class LocalOperator: Sendable {
             events: events
         )
         let (catalog, records) = try directory.remembered(at: monotonicNow())
+        // An operator that died in `endExternalLogs` left a request that would end every writer.
+        for record in records where record.isExternal {
+            do throws(OperatorError) {
+                try directory.cluster(record.cluster).backups.requestLastFlush(false)
+            } catch {
+                logger.error("\(error)", metadata: ["cluster": "\(record.cluster)"])
+            }
+        }
         ports = Ports(records: records)
         specs = try SpecWatcher(
             paths: configuration.specPaths,
@@ -121,6 +130,7 @@ package final class LocalOperator: Sendable {
         service.cancel()
         let result = await service.result
         if configuration.stopOnExit { await Task { await stopRemainingMembers() }.value }
+        if configuration.stopOnExit { await Task { await endExternalLogs() }.value }
         let left = runningMembers.count
         let stopped = configuration.stopOnExit ? max(0, running - left) : 0
         report.yield(.leaving(running: left, stopped: stopped))
@@ -197,6 +207,19 @@ package final class LocalOperator: Sendable {
             try await runtime.stopAll(data, patience: .seconds(10))
         } catch {
             logger.error("cannot stop the members", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// The delta log of an external etcd has no members whose stop would end it.
+    private func endExternalLogs() async {
+        for name in workers.withLock({ $0.keys.sorted() }) {
+            let cluster = directory.cluster(name)
+            do throws(OperatorError) {
+                guard try cluster.record()?.isExternal == true else { continue }
+                try await cluster.backups.endDeltaLog(within: .seconds(30))
+            } catch {
+                logger.error("\(error)", metadata: ["cluster": "\(name)"])
+            }
         }
     }
 

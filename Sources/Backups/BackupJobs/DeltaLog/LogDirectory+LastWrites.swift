@@ -97,4 +97,22 @@ extension BackupDirectory {
             try disk.replace(lastFlushFile, with: [], isDurable: false)
         }
     }
+
+    /// Asks for that flush, and waits until the writer has exited. After the limit, the request
+    /// stands.
+    package func endDeltaLog(within limit: Duration) async throws(OperatorError) {
+        try requestLastFlush(true)
+        let deadline = host.clocks.monotonicNow() + limit
+        while LogDirectory(of: self).place.underWay() != nil {
+            guard host.clocks.monotonicNow() < deadline else {
+                throw OperatorError(
+                    .store,
+                    "continuous backup has not ended, because it cannot save the last changes",
+                    remedy: "check that the etcd and the store respond"
+                )
+            }
+            await host.sleep(.milliseconds(100), nil)
+        }
+        try requestLastFlush(false)
+    }
 }

@@ -173,9 +173,17 @@ struct RunReport {
             "    \(program) backup list \(name.argument)\(stateOption)",
             "    \(program) describe etcdcluster \(name.argument)\(stateOption)",
             "",
-            "  Ctrl-C stops the operator and the backups; the etcd keeps running.",
+            "  Ctrl-C stops the operator. \(externalRemains)",
             "",
         ].map { Line(text: $0) }
+    }
+
+    /// The delta log outlives the operator, so that a restart leaves no gap.
+    private var externalRemains: String {
+        stopsOnExit
+            ? "An external etcd keeps running."
+            : "An external etcd keeps running, and so does any continuous backup of it, unless you "
+                + "pass --stop-on-exit."
     }
 
     private func interruption(_ name: ClusterName) -> String {
@@ -190,7 +198,7 @@ struct RunReport {
             let members = counted(stopped, "member")
             let idle =
                 statuses.values.contains(where: \.servesWithoutProcesses)
-                ? "The operator and its backups have stopped; an external etcd keeps running."
+                ? "The operator has stopped. \(externalRemains)"
                 : "No members are running."
             let what =
                 stopped == 0
