@@ -151,7 +151,7 @@ extension Observation {
         }
         #expect(advice().hasSuffix("spec.auth"))
         probe.failedHandshake = true
-        #expect(advice().hasSuffix("spec.external.tls"))
+        #expect(advice().contains("check spec.external.tls, or use http://"))
         probe.connectionAdvice = "use http://"
         #expect(advice().hasSuffix(": refused; use http://"))
     }

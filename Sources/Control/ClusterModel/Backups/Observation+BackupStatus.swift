@@ -118,7 +118,9 @@ extension Observation {
         let log = spec.backup.continuous.isEnabled ? backups.log : nil
         if let log, lags(log, by: maxLogLag), log.failure != nil || hasHadTime(for: log) {
             let since = log.time.map { " since \($0)" } ?? ""
-            let failure = log.failure ?? "the delta log writer is not making progress"
+            let failure =
+                log.failure
+                ?? "the delta log writer is not making progress; check that the store responds"
             return (.false, .logFailing, "changes\(since) are not backed up: \(failure)")
         }
         if spec.backup.continuous.isEnabled, backups.failures > 0, let need = backups.logNeeds {

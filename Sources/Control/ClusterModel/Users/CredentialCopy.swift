@@ -29,7 +29,8 @@ package struct CredentialCopy: Hashable, Comparable, Sendable, Codable {
         let target = "\(secret) -n \(namespace)"
         return "namespace \(namespace) must consent with an empty Secret: `kubectl create secret "
             + "generic \(target) && kubectl annotate secret \(target) "
-            + "\(Self.consentKey)=\(consent(to: cluster))`"
+            + "\(Self.consentKey)=\(consent(to: cluster))`; if it has already made one, that "
+            + "annotation is missing or different, and needs --overwrite"
     }
 
     package static func < (left: Self, right: Self) -> Bool {

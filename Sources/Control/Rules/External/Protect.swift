@@ -124,7 +124,7 @@ extension ClusterView {
         let cause = probe.message.isEmpty ? "it is not a voter with a quorum" : probe.message
         let general =
             probe.failedHandshake
-            ? "check spec.external.tls"
+            ? "check spec.external.tls, or use http:// if it does not speak TLS"
             : denied == nil
                 ? "check the etcd, and spec.external"
                 : "name a user with the root role in spec.auth"
