@@ -126,11 +126,12 @@ package final class LocalOperator: Sendable {
         }
         await ended.wait()
         let running = runningMembers.count
+        let names = workers.withLock { $0.keys.sorted() }
         if configuration.stopOnExit { await Task { await stopClusters() }.value }
         service.cancel()
         let result = await service.result
         if configuration.stopOnExit { await Task { await stopRemainingMembers() }.value }
-        if configuration.stopOnExit { await Task { await endExternalLogs() }.value }
+        if configuration.stopOnExit { await Task { await endExternalLogs(of: names) }.value }
         let left = runningMembers.count
         let stopped = configuration.stopOnExit ? max(0, running - left) : 0
         report.yield(.leaving(running: left, stopped: stopped))
@@ -211,8 +212,8 @@ package final class LocalOperator: Sendable {
     }
 
     /// The delta log of an external etcd has no members whose stop would end it.
-    private func endExternalLogs() async {
-        for name in workers.withLock({ $0.keys.sorted() }) {
+    private func endExternalLogs(of names: [ClusterName]) async {
+        for name in names {
             let cluster = directory.cluster(name)
             do throws(OperatorError) {
                 guard try cluster.record()?.isExternal == true else { continue }
