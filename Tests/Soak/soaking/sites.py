@@ -12,6 +12,7 @@ from datetime import datetime
 from pathlib import Path
 
 from benchmarking import Json
+from benchmarking.commands import Command
 from benchmarking.local import Operator
 from benchmarking.processes import anonymous_mib, command_lines, status_field
 from benchmarking.resources import CLUSTER, true_since
@@ -56,9 +57,9 @@ class Site(Operator):
         self.last_replacement = 0.0
         self.started = 0.0
 
-    def start(self) -> int:
+    def start(self, prefix: Command = ()) -> int:
         self.started = time.time()
-        return super().start()
+        return super().start(prefix)
 
     def is_current(self, status: Json) -> bool:
         """The operator that wrote this status still runs."""
