@@ -133,11 +133,11 @@ extension EndToEndTests {
 }
 
 extension EndToEndTests.ServiceTests {
-    /// The process ids of the members, in order.
+    /// The process ids of the members, in order. An operator that starts also runs their program,
+    /// to ask for its version.
     private func members(of machine: SystemdMachine) async throws -> [String] {
-        try await machine.tell("pgrep -x etcd-member").output.split(separator: "\n").map(
-            String.init
-        )
+        try await machine.tell("pgrep -ax etcd-member").output.split(separator: "\n")
+            .filter { $0.contains("--data-dir") }.map { String($0.prefix { $0 != " " }) }
     }
 
     private func served(on machine: SystemdMachine) async throws {
