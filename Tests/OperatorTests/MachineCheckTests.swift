@@ -75,7 +75,8 @@ import Testing
 
     @Test func `a no-break space that changes a spec's structure is its first error`() {
         let errors = file("replicas:\u{A0}3").errors
-        #expect(errors.first?.contains("a.yaml:4:17: error: found a no-break space") == true)
+        #expect(errors.first?.contains("a.yaml:4:8: error: found a no-break space") == true)
+        #expect(file("replicas:5").errors.first?.contains("found no space after a colon") == true)
     }
 
     @Test func `curly quotes around a value are refused, unless they are quoted too`() {

@@ -43,7 +43,7 @@ package struct SpecFile: Hashable, Sendable {
                 return decoded.resource
             }
             let nodes = try Node.parse(bytes).filter { !$0.isNull }
-            for node in nodes where node.isOwnResource { try node["spec"]?.refuseCurlyQuotes() }
+            for node in nodes where node.isOwnResource { try node["spec"]?.refuseTypos() }
             let documents = nodes.map { FieldTree($0) }
             isManifest = documents.contains { ManifestObject.isManifest($0) }
             let fileName = path.lastComponent.lowercased()
@@ -134,11 +134,19 @@ extension Node {
         return version.text.hasPrefix(EtcdCluster.group + "/")
     }
 
-    /// Word processors replace straight quotes, and YAML takes the curly ones for part of a value.
-    fileprivate func refuseCurlyQuotes() throws(YAMLError) {
+    /// Two mistakes are valid YAML with another meaning. Curly quotes are part of a value, and
+    /// `{a:1}` has the key `a:1` without a value, which counts as absent.
+    fileprivate func refuseTypos() throws(YAMLError) {
         switch content {
-        case .sequence(let items): for item in items { try item.refuseCurlyQuotes() }
-        case .mapping(let pairs): for pair in pairs { try pair.value.refuseCurlyQuotes() }
+        case .sequence(let items): for item in items { try item.refuseTypos() }
+        case .mapping(let pairs):
+            for pair in pairs {
+                try pair.value.refuseTypos()
+                guard pair.value.isNull, pair.key.contains(":"), let mark = pair.keyMark
+                else { continue }
+                let what = pair.key.contains(":\u{A0}") ? "a no-break space (U+00A0)" : "no space"
+                throw YAMLError("found \(what) after a colon; put a plain space there", at: mark)
+            }
         case .scalar(let scalar):
             let ends = [scalar.text.first, scalar.text.last]
             guard scalar.style == .plain, ends == ["“", "”"] || ends == ["‘", "’"], let mark
