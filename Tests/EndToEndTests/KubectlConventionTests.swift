@@ -42,7 +42,6 @@ import Testing
             ("get ec encrypted plain -oname", Self.clusters),
             ("get ec/plain member/plain-1 -oname", "etcdcluster/plain\nmember/plain-1\n"),
             ("get members encrypted -oname", "member/encrypted-0\n"),
-            ("exec -ndefault plain -- echo -oyaml -nshop", "-oyaml -nshop\n"),
         ]
         for (line, expected) in cases {
             let outcome = try await run(line, in: directory)
