@@ -304,6 +304,18 @@ extension RunningMembers {
                 #expect(try await ask("/leases/internal", inquiry, (leader + 1) % 3).status == 500)
 
                 let port = await cluster.peerPort(leader)
+                var ids = ByteBuffer()
+                ids.writeMultipleIntegers(grant.id, Int64(99))
+                for (index, count) in [(leader, 32), ((leader + 1) % 3, 0)] {
+                    let batch = try await PlainHTTP.get(
+                        "/leases/batch",
+                        port: cluster.peerPort(index),
+                        method: .POST,
+                        body: Array(buffer: ids)
+                    )
+                    #expect(batch.status == 200)
+                    #expect(batch.headers.first(name: "content-length") == "\(count)")
+                }
                 let read = try await PlainHTTP.get("/leases", port: port)
                 #expect(read.status == 405 && read.body == "Method Not Allowed\n")
                 let garbage = try await PlainHTTP.get(

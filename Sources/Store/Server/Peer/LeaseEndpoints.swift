@@ -6,7 +6,7 @@ import NIOHTTP1
 import SwiftProtobuf
 
 /// `/leases` and `/leases/internal` on the peer port, where followers forward lease requests to the
-/// leader. Paths, statuses, messages and bodies match etcd's.
+/// leader. Paths, statuses, messages and bodies match etcd's. Only `RenewalBatches` is our own.
 struct LeaseEndpoints {
     static let renewal = "/leases"
     static let inquiry = "/leases/internal"
@@ -14,7 +14,7 @@ struct LeaseEndpoints {
     let loop: MemberLoop
 
     static func serves(_ path: some StringProtocol) -> Bool {
-        path == renewal || path == inquiry
+        path == RenewalBatches.path || path == renewal || path == inquiry
     }
 
     func answer(
@@ -26,9 +26,36 @@ struct LeaseEndpoints {
         guard head.method == .POST else {
             return reply(.error(.methodNotAllowed, "Method Not Allowed"))
         }
-        let bytes = Array(body.readableBytesView)
-        if path == Self.renewal { renew(bytes, reply) } else { inform(bytes, reply) }
+        if path == RenewalBatches.path {
+            renewAll(body, reply)
+        } else if path == Self.renewal {
+            renew(Array(buffer: body), reply)
+        } else {
+            inform(Array(buffer: body), reply)
+        }
         loop.wake()
+    }
+
+    /// Responds after the first turn that decides any of the renewals.
+    private func renewAll(_ body: ByteBuffer, _ reply: @escaping (BufferedHTTPResponse) -> Void) {
+        guard body.readableBytes > 0, body.readableBytes.isMultiple(of: 8) else {
+            return reply(Self.malformed)
+        }
+        var (ids, results, isScheduled) = (body, ByteBuffer(), false)
+        loop.noticeLateness()
+        while let id = ids.readInteger(as: Int64.self) {
+            loop.member.renewLease(LeaseID(id)) { [loop] renewal in
+                switch renewal {
+                case .renewed(let ttl): results.writeMultipleIntegers(id, ttl)
+                case .notFound: results.writeMultipleIntegers(id, Int64(0))
+                case .notPrimary, .failed: break
+                }
+                guard !exchange(&isScheduled, with: true) else { return }
+                loop.eventLoop.assumeIsolated().execute {
+                    reply(BufferedHTTPResponse(.ok, body: Array(buffer: results)))
+                }
+            }
+        }
     }
 
     private func renew(_ body: [UInt8], _ reply: @escaping (BufferedHTTPResponse) -> Void) {

@@ -72,6 +72,7 @@ final class PeerEndpoints {
         else { return }
         logins.note(head.headers, from: peer)
         link.acceptsStreamedSnapshots = head.headers.contains(name: StreamedSnapshot.supportHeader)
+        link.acceptsRenewalBatches = head.headers.contains(name: RenewalBatches.supportHeader)
     }
 
     // MARK: Streams

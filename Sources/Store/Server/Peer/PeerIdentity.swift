@@ -33,6 +33,7 @@ package struct PeerIdentity: Sendable {
             // Without this header, a peer of 0.5.0 refuses every change of users and roles.
             "X-Etcd-Member-Auth": "supported",
             LoginSharing.supportHeader: "supported",
+            RenewalBatches.supportHeader: "supported",
             StreamedSnapshot.supportHeader: "supported",
         ]
         if let peer { headers.add(name: "X-Raft-To", value: peer.description) }

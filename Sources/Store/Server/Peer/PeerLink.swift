@@ -23,6 +23,7 @@ final class PeerLink {
     var snapshotBackoff = SnapshotBackoff()
     /// As of the peer's latest request.
     var acceptsStreamedSnapshots = false
+    var acceptsRenewalBatches = false
     private var nextProbe = NIODeadline.distantPast
 
     init(

@@ -1,5 +1,4 @@
 import GRPC
-import Member
 import NIOCore
 
 /// Lets several renewals of one keep-alive stream wait at once, and responds in request order.
@@ -20,15 +19,15 @@ final class KeepAliveResponses {
     /// Reading pauses while more than this is unsent.
     private static let maxUnsentBytes = 64 << 10
     private static let maxWaiting = 128
-    /// Each forwarded renewal takes a connection to the leader.
+    /// If each takes a connection to the leader.
     private static let maxForwarded = 8
 
-    private let loop: MemberLoop
+    private let forwarder: LeaseForwarder
     private var slots = CircularBuffer<Slot>()
     private var isEnding = false
 
-    init(loop: MemberLoop) {
-        self.loop = loop
+    init(_ forwarder: LeaseForwarder) {
+        self.forwarder = forwarder
     }
 
     /// Takes the next position in the order. Call the result once, with the response.
@@ -44,7 +43,8 @@ final class KeepAliveResponses {
     }
 
     private var isFull: Bool {
-        slots.count >= (loop.member.isLeader ? Self.maxWaiting : Self.maxForwarded)
+        slots.count >= Self.maxWaiting
+            || slots.count >= Self.maxForwarded && forwarder.forwardsOneByOne
     }
 
     private func flush(_ stream: ServerStream) {

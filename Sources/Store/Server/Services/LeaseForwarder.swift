@@ -7,7 +7,8 @@ import NIOHTTP1
 /// Sends lease requests to the leader, local or remote, retrying until a response or a timeout.
 /// They do not go through the log, so Raft does not forward them.
 struct LeaseForwarder {
-    let loop: MemberLoop
+    private let loop: MemberLoop
+    private let batches: RenewalBatches
 
     /// A lease may have many keys.
     private static let maxAnswerBytes = 64 << 20
@@ -15,16 +16,39 @@ struct LeaseForwarder {
     /// The delay before a retry.
     private static let pause = TimeAmount.milliseconds(50)
 
+    init(loop: MemberLoop) {
+        self.loop = loop
+        batches = RenewalBatches(loop: loop)
+    }
+
+    /// Whether each renewal takes a connection to the leader.
+    var forwardsOneByOne: Bool { !loop.member.isLeader && !batches.isAvailable }
+
+    /// Like `ask`. The answer is the lease's TTL.
+    func renew(
+        _ id: LeaseID,
+        isWanted: @escaping () -> Bool,
+        _ reply: @escaping (Result<Int64?, EtcdError>) -> Void
+    ) {
+        guard batches.isAvailable else { return ask(.renewal(of: id), isWanted: isWanted, reply) }
+        let start = NIODeadline.now()
+        batches.renew(id) { ttl in
+            if let ttl { return reply(.success(ttl > 0 ? ttl : nil)) }
+            ask(.renewal(of: id), since: start, isWanted: isWanted, reply)
+        }
+    }
+
     /// Calls back with nil if the lease does not exist. Does not call back once `isWanted` returns
     /// false.
     func ask<Answer>(
         _ question: LeaderLeaseRequest<Answer>,
+        since start: NIODeadline = .now(),
         isWanted: @escaping () -> Bool,
         _ reply: @escaping (Result<Answer?, EtcdError>) -> Void
     ) {
         let inquiry = PendingLeaseRequest(
             question: question,
-            deadline: .now() + loop.requestTimeout,
+            deadline: start + loop.requestTimeout,
             isWanted: isWanted,
             reply: reply
         )

@@ -126,7 +126,7 @@ final class LeaseService {
     // MARK: Keep-alive
 
     private func keepAlive(_ stream: ServerStream) {
-        let responses = KeepAliveResponses(loop: calls.loop)
+        let responses = KeepAliveResponses(asker)
         stream.onMessage = { [weak stream] message in
             guard let stream else { return }
             self.renew(message, stream, responses.reserve(on: stream))
@@ -145,7 +145,7 @@ final class LeaseService {
     ) {
         let request: LeaseKeepAliveRequest
         do {
-            request = try LeaseKeepAliveRequest(serializedBytes: Array(buffer: message))
+            request = try LeaseKeepAliveRequest(clientRequest: message)
         } catch {
             let text = "grpc: error unmarshalling request: \(error)"
             return reply(.end(GRPCStatus(.internalError, text)))
@@ -153,23 +153,17 @@ final class LeaseService {
         if let error = denial(.write, keysOf: [LeaseID(request.id)], stream) {
             return reply(.end(ServiceCalls.status(error)))
         }
-        var response = LeaseKeepAliveResponse()
-        response.id = request.id
         // Take the header before the renewal, so that a client may rely on the lease at the
         // header's revision.
-        response.header = calls.header()
-        let question = LeaderLeaseRequest.renewal(of: LeaseID(request.id))
-        asker.ask(question, isWanted: { !stream.isOver }) { result in
+        let (header, id) = (calls.header(), request.id)
+        asker.renew(LeaseID(id), isWanted: { !stream.isOver }) { result in
             switch result {
             case .success(let ttl):
-                response.ttl = ttl ?? 0
-                do {
-                    let bytes: [UInt8] = try response.serializedBytes()
-                    reply(.message(ByteBuffer(bytes: bytes)))
-                } catch {
-                    let text = "grpc: error marshalling response: \(error)"
-                    reply(.end(GRPCStatus(.internalError, text)))
-                }
+                var response = ByteBufferAllocator().buffer(capacity: 2 * ByteBuffer.responseOverhead)
+                response.writeHeader(header)
+                response.writeField(2, varint: UInt64(bitPattern: id))
+                response.writeField(3, varint: UInt64(bitPattern: ttl ?? 0))
+                reply(.message(response))
             case .failure(let error): reply(.end(ServiceCalls.status(error)))
             }
         }
