@@ -3,9 +3,9 @@ import DiskIO
 /// The next WAL segment, zero-filled in pieces by a background thread so that neither starting it
 /// nor writing to it needs a sync that allocates blocks.
 ///
-/// Filling starts when the current segment is a quarter full and ends at three quarters, so an idle
-/// member does no extra I/O and stays small. Each piece is synced separately, so a WAL sync never
-/// waits long for the disk.
+/// Filling starts when small writes have filled a quarter of the current segment and ends at three
+/// quarters, so an idle member does no extra I/O and stays small. Each piece is synced separately,
+/// so a WAL sync never waits long for the disk.
 package final class SpareSegment: Sendable {
     private struct State {
         /// The sequence number of the segment being prepared.
@@ -98,7 +98,7 @@ package final class SpareSegment: Sendable {
         return true
     }
 
-    /// Reports the WAL's write position in the segment with that sequence number.
+    /// Reports how far small writes have filled the segment with that sequence number.
     func tailReached(_ position: Int64, of sequence: UInt64) {
         let target = min(segmentSize, (position - segmentSize / 4) * 2)
         guard target > 0 else { return }

@@ -81,15 +81,18 @@ extension WAL {
     func write() throws(WALError) {
         let count = Int64(encoder.buffer.count)
         if count > 0 {
+            let isSmall = count < Self.largeWriteBytes
             try poisoning { () throws(DiskError) in
                 try tail.write(encoder.buffer, at: position)
-                try fillAhead(from: position + count)
+                if isSmall { try fillAhead(from: position + count) }
             }
             position += count
+            filled = max(filled, position)
+            if !isSmall { largeBytes += count }
             unsynced += count
             writtenBytes += count
             encoder.clear()
-            spare.tailReached(position, of: segments[segments.count - 1].sequence)
+            spare.tailReached(position - largeBytes, of: segments[segments.count - 1].sequence)
         }
         if unsynced > Self.unsyncedBytesMax {
             try syncTail()
@@ -110,6 +113,8 @@ extension WAL {
     }
 
     static let fillAheadMax: Int64 = 1 << 20
+    /// From this size on, zeroing as many bytes first costs more than a sync that allocates them.
+    private static let largeWriteBytes: Int64 = 128 << 10
 
     private func syncTail() throws(WALError) {
         invariant(encoder.buffer.isEmpty, "cannot sync the WAL: buffered records are not written")
@@ -163,7 +168,7 @@ extension WAL {
             tail = try disk.open(path, .write)
         }
         encoder.clear()
-        position = count
+        (position, largeBytes) = (count, 0)
         segments.append(name)
     }
 }

@@ -39,6 +39,8 @@ package final class WAL {
     var position: Int64
     /// The offset up to which the last segment is allocated and zeroed.
     var filled: Int64
+    /// How much of the last segment came in writes that are too large to gain from the zeros.
+    var largeBytes: Int64 = 0
     var encoder: FrameEncoder
     /// Bytes written since the last sync.
     var unsynced: Int64 = 0
