@@ -23,6 +23,9 @@ class HTTP2Connection: HTTP2Session {
     private final var isResumeScheduled = false
     private final var isReadHeld = false
     private final var hasHungUp = false
+    /// A ping's acknowledgement is written, but not flushed.
+    private final var holdsOutput = false
+    private final var isUnhurriedFlushQueued = false
     /// Set once reading has stopped. The remaining output is sent, then the channel is closed.
     private(set) final var isEnding = false
 
@@ -43,6 +46,9 @@ class HTTP2Connection: HTTP2Session {
 
     /// Called after each burst of I/O, when it is safe to call into the application.
     func settled() {}
+
+    /// Whether the acknowledgement of a ping may wait for other output.
+    var expectsOutput: Bool { false }
 
     /// Schedules submitted frames to be sent at the end of the current read or event loop tick.
     final func sendSoon() {
@@ -115,16 +121,21 @@ class HTTP2Connection: HTTP2Session {
         var pause: NIODeadline?
         do {
             repeat {
-                var hasWritten = false
+                var writtenBytes = 0
                 while hasMore, context.channel.isWritable {
                     outbound.clear()
                     hasMore = try collect(limit: Self.writeSize)
                     if outbound.readableBytes > 0 {
                         context.write(NIOAny(outbound), promise: nil)
-                        hasWritten = true
+                        writtenBytes += outbound.readableBytes
                     }
                 }
-                guard hasWritten else { break }
+                guard writtenBytes > 0 else { break }
+                if isLonePingAck(writtenBytes), !hasMore, !isEnding, !holdsOutput, expectsOutput {
+                    holdOutput()
+                    break
+                }
+                holdsOutput = false
                 context.flush()
                 // Keep looping: if the flush emptied the buffer, its writability event fired while
                 // `isPumping` was set and was ignored.
@@ -149,6 +160,24 @@ class HTTP2Connection: HTTP2Session {
         if !isAlive || (wasEnding && !hasMore) { hangUp(context) }
     }
 
+    private func isLonePingAck(_ writtenBytes: Int) -> Bool {
+        // Nine bytes of header, which begins with the length, the type and the flags.
+        writtenBytes == 17
+            && outbound.getInteger(at: outbound.readerIndex + 3, as: UInt16.self) == 0x06_01
+    }
+
+    /// Go's client pings after nearly every burst of responses, to estimate the bandwidth. Sending
+    /// the acknowledgement with the next response saves both sides a packet.
+    private func holdOutput() {
+        holdsOutput = true
+        if !exchange(&isUnhurriedFlushQueued, with: true) { flushQueue.addUnhurried(self) }
+    }
+
+    final func flushHeldOutput() {
+        isUnhurriedFlushQueued = false
+        if exchange(&holdsOutput, with: false) { context?.flush() }
+    }
+
     /// Uses a timer because the event loop runs all `execute` tasks before it reads a socket.
     private func resumeLater() {
         guard !isResumeScheduled else { return }
@@ -165,6 +194,7 @@ class HTTP2Connection: HTTP2Session {
         end(because: "the connection was shut down")
         guard !hasHungUp else { return }
         hasHungUp = true
+        if exchange(&holdsOutput, with: false) { context.flush() }
         context.close(mode: .output, promise: nil)
     }
 }

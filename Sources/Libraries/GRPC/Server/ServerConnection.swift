@@ -111,6 +111,8 @@ final class ServerConnection: HTTP2Connection {
         sendSoon()
     }
 
+    override var expectsOutput: Bool { calls.count > 0 }
+
     override func settled() {
         if liveness.isShutDown, calls.count == 0 { end(because: "the server is shutting down") }
         while !writable.isEmpty {
