@@ -162,9 +162,14 @@ static void explain_failure(struct ctls_session *session) {
     }
 }
 
+/// SSL_get_error needs an empty queue, and this thread may have run other code. Looking costs less
+/// than clearing.
+static void clear_errors(void) {
+    if (ERR_peek_error()) ERR_clear_error();
+}
+
 static void begin_input(struct ctls_session *session, const void *input, long count) {
-    // SSL_get_error needs an empty queue, and this thread may have run other code.
-    ERR_clear_error();
+    clear_errors();
     session->input = input;
     session->input_size = (size_t)count;
 }
@@ -227,7 +232,7 @@ static struct ctls_step unseal(struct ctls_session *session, const void *input, 
 
 static struct ctls_step seal(struct ctls_session *session, const void *input, long count,
                              void *output, long capacity) {
-    ERR_clear_error();
+    clear_errors();
     session->output = output;
     session->output_size = (size_t)capacity;
     size_t consumed = 0;

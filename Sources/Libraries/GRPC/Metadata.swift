@@ -20,14 +20,12 @@ package struct Metadata: Sendable, Hashable {
 
     /// The first value of a name, as text; for a `-bin` name, its Base64.
     package subscript(name: String) -> String? {
-        let name = name.lowercased()
         for index in 0..<count where matches(index, name) { return value(at: index) }
         return nil
     }
 
     /// All values of a name, in the order in which they were added.
     package func values(_ name: String) -> [String] {
-        let name = name.lowercased()
         return (0..<count).filter { matches($0, name) }.map(value(at:))
     }
 
@@ -54,8 +52,11 @@ package struct Metadata: Sendable, Hashable {
     }
 
     private func matches(_ index: Int, _ name: String) -> Bool {
-        nameRange(index).count == name.utf8.count
-            && bytes[nameRange(index)].elementsEqual(name.utf8)
+        let range = nameRange(index)
+        return range.count == name.utf8.count
+            && bytes[range].elementsEqual(name.utf8) { stored, wanted in
+                stored == wanted || (0x41...0x5A).contains(wanted) && stored == wanted | 0x20
+            }
     }
 
     private func value(at index: Int) -> String {

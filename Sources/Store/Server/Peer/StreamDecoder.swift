@@ -18,7 +18,9 @@ package struct StreamDecoder {
     private let maxMessageBytes: Int
     private let local: NodeID
     private let remote: NodeID
-    private var buffer = ByteBuffer()
+    /// Messages are decoded in place, from `position` on.
+    private var buffer: [UInt8] = []
+    private var position = 0
     private var index = LogIndex.zero
     private var term = Term.zero
     /// The continued append whose entries are arriving, and how many are missing.
@@ -28,6 +30,8 @@ package struct StreamDecoder {
     package static let maxMessageBytes = 512 << 20
     /// More entries than a leader ever puts into one append, whose size is about 1 MiB.
     private static let maxEntries: UInt64 = 1 << 20
+    /// The most memory that is kept between messages.
+    private static let keptBytes = 256 << 10
 
     /// `local` and `remote` are the recipient and the sender of continued appends.
     package init(
@@ -43,31 +47,28 @@ package struct StreamDecoder {
     }
 
     package mutating func receive(_ bytes: inout ByteBuffer) {
-        if buffer.readableBytes == 0 {
-            buffer = bytes
-        } else {
-            buffer.discardReadBytes()
-            buffer.writeBuffer(&bytes)
-        }
+        buffer.removeFirst(position)
+        position = 0
+        unsafe bytes.withUnsafeReadableBytes { unsafe buffer.append(contentsOf: $0) }
     }
 
     /// The next whole message, or nil when more bytes are needed.
     package mutating func next() throws(Failure) -> Message? {
-        if partial != nil { return try continueAppend() }
-        guard kind == .msgApp else { return try wholeMessage(skipping: 0) }
-        guard let first = buffer.getInteger(at: buffer.readerIndex, as: UInt8.self) else {
+        guard position < buffer.count else {
+            if buffer.capacity > Self.keptBytes { (buffer, position) = ([], 0) }
             return nil
         }
+        if partial != nil { return try continueAppend() }
+        guard kind == .msgApp else { return try wholeMessage(skipping: 0) }
+        let first = buffer[position]
         switch first {
         case 0:
-            buffer.moveReaderIndex(forwardBy: 1)
+            position += 1
             return .linkHeartbeat
         case 1:
-            guard let count = buffer.getInteger(at: buffer.readerIndex + 1, as: UInt64.self) else {
-                return nil
-            }
+            guard let count = number(at: position + 1) else { return nil }
             guard count <= Self.maxEntries else { throw .tooLarge(count) }
-            buffer.moveReaderIndex(forwardBy: 9)
+            position += 9
             let message = Message(
                 kind: .append,
                 to: local,
@@ -97,8 +98,8 @@ package struct StreamDecoder {
             partial?.missing -= 1
             partial?.bytes = total
         }
-        guard let commit = buffer.readInteger(as: UInt64.self), var message = partial?.message
-        else { return nil }
+        guard let commit = number(at: position), var message = partial?.message else { return nil }
+        position += 8
         partial = nil
         // Wrapping addition, because the index came from the network; Raft rejects invalid values.
         index = LogIndex(rawValue: index.rawValue &+ UInt64(message.entries.count))
@@ -112,16 +113,24 @@ package struct StreamDecoder {
     }
 
     /// The length-prefixed bytes after `prefix` bytes, or nil until all have arrived.
-    private mutating func nextValue(skipping prefix: Int) throws(Failure) -> [UInt8]? {
-        let start = buffer.readerIndex + prefix
-        guard let length = buffer.getInteger(at: start, as: UInt64.self) else { return nil }
+    private mutating func nextValue(skipping prefix: Int) throws(Failure) -> ArraySlice<UInt8>? {
+        guard let length = number(at: position + prefix) else { return nil }
         guard length <= UInt64(maxMessageBytes) else { throw .tooLarge(length) }
-        guard let bytes = buffer.getBytes(at: start + 8, length: Int(length)) else { return nil }
-        buffer.moveReaderIndex(to: start + 8 + Int(length))
-        return bytes
+        let start = position + prefix + 8
+        guard start + Int(length) <= buffer.count else { return nil }
+        position = start + Int(length)
+        return buffer[start..<position]
     }
 
-    private static func decode<Value: WireCodable>(_ bytes: [UInt8]) throws(Failure) -> Value {
+    /// Nil until its eight bytes have arrived.
+    private func number(at start: Int) -> UInt64? {
+        guard start + 8 <= buffer.count else { return nil }
+        return (start..<start + 8).reduce(0) { $0 << 8 | UInt64(buffer[$1]) }
+    }
+
+    private static func decode<Value: WireCodable>(_ bytes: ArraySlice<UInt8>) throws(Failure)
+        -> Value
+    {
         do throws(WireError) {
             return try Value(decoding: bytes)
         } catch {
