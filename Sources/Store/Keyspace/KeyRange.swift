@@ -20,13 +20,15 @@ package struct KeyRange: Sendable, Hashable {
 
     /// A request's `key` and `range_end`: no end means one key, a zero byte means no bound.
     package init(key: Data, rangeEnd: Data) {
-        from = Array(key)
+        self.init(key: key.span, rangeEnd: rangeEnd.span)
+    }
+
+    init(key: Span<UInt8>, rangeEnd: Span<UInt8>) {
+        from = [UInt8](copying: key)
         if rangeEnd.isEmpty {
             end = .single
-        } else if rangeEnd.count == 1, rangeEnd.first == 0 {
-            end = .unbounded
         } else {
-            end = .below(Array(rangeEnd))
+            end = rangeEnd.isUnboundedEnd ? .unbounded : .below([UInt8](copying: rangeEnd))
         }
     }
 
@@ -47,4 +49,9 @@ package struct KeyRange: Sendable, Hashable {
         case .unbounded: !key.precedes(from)
         }
     }
+}
+
+extension Span<UInt8> {
+    /// Whether a request's `range_end` sets no bound.
+    var isUnboundedEnd: Bool { count == 1 && self[0] == 0 }
 }

@@ -74,14 +74,12 @@ extension Keyspace {
 
     /// What the unfinished entry waits for, and what it and `following` may read after that. Nil if
     /// it does not wait. It can `resume` after `notePrefetched`.
-    package func takePrefetch(following: () -> [InternalRaftRequest]) -> Prefetch? {
+    package func takePrefetch(following: () -> [LogRequest]) -> Prefetch? {
         guard let entry = unfinished, !entry.transaction.awaited.isEmpty else { return nil }
         var versions = entry.transaction.awaited
         entry.transaction.awaited = []
         for request in following() {
-            if request.hasPut { collect(request.put, into: &versions) }
-            if request.hasTxn { collect(request.txn, into: &versions) }
-            if request.hasDeleteRange { collect(request.deleteRange, into: &versions) }
+            if case .keys(let keys) = request.content { collect(keys, into: &versions) }
         }
         return Prefetch(versions: versions)
     }
@@ -99,7 +97,7 @@ extension Keyspace {
     }
 
     /// Nil if the comparisons and single keys of a read-only transaction can be read at once.
-    package func prefetch(for request: TxnRequest) -> Prefetch? {
+    package func prefetch(for request: KeyRequest) -> Prefetch? {
         guard isCold else { return nil }
         var versions: [Revision] = []
         collect(request, into: &versions)
@@ -108,19 +106,20 @@ extension Keyspace {
 
     // MARK: What a request reads
 
-    private func collect(_ request: TxnRequest, into versions: inout [Revision]) {
-        for compare in request.compare where compare.target == .value || compare.target == .lease {
-            let range = KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
-            versions += upcoming(in: range, at: revision).filter { isCold($0) }
-        }
-        for operation in request.success + request.failure {
-            switch operation.request {
-            case .requestRange(let range): collect(range, into: &versions)
-            case .requestPut(let put): collect(put, into: &versions)
-            case .requestDeleteRange(let deletion): collect(deletion, into: &versions)
-            case .requestTxn(let txn): collect(txn, into: &versions)
-            case nil: break
+    private func collect(_ request: KeyRequest, into versions: inout [Revision]) {
+        switch request {
+        case .range(let range): collect(range, into: &versions)
+        case .put(let put): collect(previous(for: put, at: revision), into: &versions)
+        case .delete(let deletion) where deletion.rangeEnd.isEmpty:
+            let version = previous(of: deletion.key.span, isWanted: deletion.prevKv, at: revision)
+            collect(version, into: &versions)
+        case .txn(let txn):
+            for compare in txn.compare where compare.target == .value || compare.target == .lease {
+                let range = KeyRange(key: compare.key.span, rangeEnd: compare.rangeEnd.span)
+                versions += upcoming(in: range, at: revision).filter { isCold($0) }
             }
+            for operation in txn.success + txn.failure { collect(operation, into: &versions) }
+        case .delete, .empty: break
         }
     }
 
@@ -130,30 +129,15 @@ extension Keyspace {
         collect(index.revision(of: key.span, at: at), into: &versions)
     }
 
-    private func collect(_ request: PutRequest, into versions: inout [Revision]) {
-        collect(previous(for: request, at: revision), into: &versions)
-    }
-
-    private func collect(_ request: DeleteRangeRequest, into versions: inout [Revision]) {
-        guard request.rangeEnd.isEmpty else { return }
-        let key = request.key
-        collect(previous(of: key.span, isWanted: request.prevKv, at: revision), into: &versions)
-    }
-
     private func collect(_ version: Revision?, into versions: inout [Revision]) {
         if let version, pending.record(version) == nil { versions.append(version) }
     }
 
-    func previous(for put: PutRequest, at revision: Int64) -> Revision? {
-        let key = put.key
-        return previous(of: key.span, isWanted: put.readsPrevious, at: revision)
+    func previous(for put: KeyRequest.Put, at revision: Int64) -> Revision? {
+        previous(of: put.key.span, isWanted: put.readsPrevious, at: revision)
     }
 
     func upcoming(in range: KeyRange, at revision: Int64) -> [Revision] {
         index.versions(range, at: revision, limit: Self.prefetchedPerRange).map(\.revision)
     }
-}
-
-extension PutRequest {
-    var readsPrevious: Bool { ignoreValue || ignoreLease || prevKv }
 }

@@ -1,5 +1,6 @@
 import Encoding
 import EtcdProto
+import Keyspace
 import SwiftProtobuf
 
 /// The decoded payload of a normal Raft entry.
@@ -9,7 +10,7 @@ import SwiftProtobuf
 enum EntryCommand {
     /// A leader's first entry, or the replacement for a conf change proposed while one was pending.
     case empty
-    case request(InternalRaftRequest)
+    case request(LogRequest)
     case setAttributes(MemberAttributes, of: MemberID)
     case setClusterVersion(ServerVersion)
     /// A v2 request that changes nothing.
@@ -20,13 +21,12 @@ enum EntryCommand {
     init(decoding data: [UInt8]) {
         if data.isEmpty {
             self = .empty
-        } else if let request = PutEntry.decode(data) {
-            self = .request(request)
-        } else if let request = try? InternalRaftRequest(
-            serializedBytes: data,
-            options: .logEntry
-        ) {
-            self = request.hasV2 ? EntryCommand(request.v2) : .request(request)
+        } else if let request = try? LogRequest(decoding: data, options: .logEntry) {
+            if let other = request.other, other.hasV2 {
+                self = EntryCommand(other.v2)
+            } else {
+                self = .request(request)
+            }
         } else if let request = try? ServerV2Request(serializedBytes: data) {
             self = EntryCommand(request)
         } else {

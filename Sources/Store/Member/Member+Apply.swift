@@ -77,7 +77,7 @@ extension Member {
 
     /// A request that is being applied to the keyspace.
     struct Command {
-        let request: InternalRaftRequest
+        let request: LogRequest
         let index: LogIndex
         let waiter: Waiters.Waiter?
         /// Measured before the write, which would otherwise be counted twice.
@@ -85,12 +85,12 @@ extension Member {
     }
 
     private func begin(
-        _ request: InternalRaftRequest,
+        _ request: LogRequest,
         at entry: Entry,
         for waiter: Waiters.Waiter?,
         _ budget: inout Budget
     ) {
-        if applyToCluster(request, at: entry) {
+        if let other = request.other, applyToCluster(other, at: entry) {
             waiter?.reply(.success(.response(.none)))
             return
         }
@@ -107,7 +107,7 @@ extension Member {
                 request,
                 index: entry.index.rawValue,
                 term: entry.term.rawValue,
-                needsResponse: waiter != nil,
+                needsResponse: waiter != nil || writeLog.awaits(request),
                 work: &work
             )
         }
@@ -143,10 +143,12 @@ extension Member {
         if !outcome.changes.isEmpty { output.changes.append(outcome.changes) }
         if writeLog.isEnabled { output.loggedWrites += writeLog.applied(command.request, outcome) }
         guard case .success(let response) = outcome.result else { return outcome.result }
-        leases.applied(command.request)
-        if case .auth = response {
-            let isReplayed = !hasCaughtUp && command.waiter == nil
-            tokens.applied(command.request, index: command.index.rawValue, isReplayed: isReplayed)
+        if let request = command.request.other {
+            leases.applied(request)
+            if case .auth = response {
+                let isReplayed = !hasCaughtUp && command.waiter == nil
+                tokens.applied(request, index: command.index.rawValue, isReplayed: isReplayed)
+            }
         }
         // The write stays applied, since other members may have space for it, but its client gets a
         // NOSPACE error.

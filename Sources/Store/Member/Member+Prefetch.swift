@@ -1,4 +1,3 @@
-import EtcdProto
 package import Keyspace
 import Raft
 
@@ -23,8 +22,8 @@ extension Member {
         hasNewWork = true
     }
 
-    private func upcomingRequests() -> [InternalRaftRequest] {
-        var requests: [InternalRaftRequest] = []
+    private func upcomingRequests() -> [LogRequest] {
+        var requests: [LogRequest] = []
         var bytes = 0
         for entry in applyQueue.upcoming.prefix(Self.lookAheadEntries) where entry.kind == .normal {
             bytes += entry.data.count

@@ -2,7 +2,6 @@ package import EtcdProto
 package import Keyspace
 import Logging
 import Raft
-import SwiftProtobuf
 
 extension Member {
     private static let smallProposalBytes = 64 << 10
@@ -21,19 +20,45 @@ extension Member {
         author: @autoclosure () -> WriteAuthor? = nil,
         reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void
     ) {
-        if hasTooManyUnapplied(isRevocation: request.hasLeaseRevoke) {
+        var request = request
+        if request.header.id == 0 { request.header.id = nextRequestID() }
+        // Choose the lease ID before proposing, so that all members agree. It is never negative.
+        if request.hasLeaseGrant, request.leaseGrant.id == 0 {
+            request.leaseGrant.id = Int64(nextRequestID() & UInt64(Int64.max))
+        }
+        // It fails only for its size or its depth, since there are no required fields.
+        guard let encoded = try? LogRequest(request) else {
+            return reply(.failure(.requestTooLarge))
+        }
+        propose(
+            encoded,
+            timeoutTicks: timeoutTicks,
+            asLeader: asLeader,
+            author: author(),
+            reply: reply
+        )
+    }
+
+    package func nextRequestID() -> UInt64 { requestIDs.next() }
+
+    /// The same for a request that is encoded already, with an ID from `nextRequestID`.
+    package func propose(
+        _ request: LogRequest,
+        timeoutTicks: Int? = nil,
+        asLeader: Bool = false,
+        author: @autoclosure () -> WriteAuthor? = nil,
+        reply: @escaping (Result<ApplyResponse, EtcdError>) -> Void
+    ) {
+        if hasTooManyUnapplied(isRevocation: request.other?.hasLeaseRevoke == true) {
             return reply(.failure(.tooManyRequests))
         }
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
         }
-        var request = request
-        if request.header.id == 0 { request.header.id = requestIDs.next() }
-        // Choose the lease ID before proposing, so that all members agree. It is never negative.
-        if request.hasLeaseGrant, request.leaseGrant.id == 0 {
-            request.leaseGrant.id = Int64(requestIDs.next() & UInt64(Int64.max))
+        let data = request.data
+        guard data.count <= configuration.maxRequestBytes else {
+            return reply(.failure(.requestTooLarge))
         }
-        guard let data = encode(request) else { return reply(.failure(.requestTooLarge)) }
         // Deletions, revocations and compactions are how an overloaded cluster recovers.
         if waiters.byteCount > configuration.limits.waitingBytes,
             Quota.cost(of: request) > 0 || data.count > Self.smallProposalBytes
@@ -45,9 +70,9 @@ extension Member {
         }
         waiter.isLeaders = asLeader
         if writeLog.isEnabled, let author = author() {
-            writeLog.proposed(request.header.id, by: author)
+            writeLog.proposed(request.id, by: author)
         }
-        propose(.command(data), id: request.header.id, waiter, timeoutTicks)
+        propose(.command(data), id: request.id, waiter, timeoutTicks)
     }
 
     func propose(
@@ -60,18 +85,6 @@ extension Member {
         waiters.add(waiter, id: id, until: now + timeout)
         proposals.add(proposal, id: id)
         hasNewWork = true
-    }
-
-    /// Returns nil if the encoded request exceeds `maxRequestBytes`.
-    private func encode(_ request: InternalRaftRequest) -> [UInt8]? {
-        let bytes: [UInt8]
-        do {
-            bytes = try PutEntry.encode(request) ?? request.serializedBytes()
-        } catch {
-            // Only a message of 2 GiB fails to encode, since there are no required fields.
-            return nil
-        }
-        return bytes.count <= configuration.maxRequestBytes ? bytes : nil
     }
 
     private func hasTooManyUnapplied(isRevocation: Bool) -> Bool {

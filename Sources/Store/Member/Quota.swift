@@ -1,4 +1,5 @@
 import EtcdProto
+import Keyspace
 
 /// The backend size limit. Sizes differ between members, so the quota never affects what is
 /// applied. It only rejects new requests and reports NOSPACE to the local client of an applied one.
@@ -26,36 +27,31 @@ package struct Quota: Sendable {
 
     /// Whether the request fits into a backend of `size` bytes. A request that adds no data always
     /// does.
-    func allows(_ request: InternalRaftRequest, size: Int64) -> Bool {
+    func allows(_ request: LogRequest, size: Int64) -> Bool {
         let limitBytes = min(limitBytes ?? .max, Quota.mapBytesMax - Quota.slackBytes)
         let cost = Quota.cost(of: request)
         return cost == 0 || size + cost < limitBytes
     }
 
     /// Zero for a request that adds no data.
-    static func cost(of request: InternalRaftRequest) -> Int64 {
-        if request.hasPut { return cost(of: request.put) }
-        if request.hasTxn { return cost(of: request.txn) }
-        return request.hasLeaseGrant ? leaseBytes : 0
-    }
-
-    private static func cost(of put: PutRequest) -> Int64 {
-        overheadBytes + Int64(put.key.count + put.value.count)
-    }
-
-    /// The cost of the more expensive branch.
-    private static func cost(of txn: TxnRequest) -> Int64 {
-        max(cost(of: txn.success), cost(of: txn.failure))
-    }
-
-    private static func cost(of operations: [RequestOp]) -> Int64 {
-        operations.reduce(0) { sum, operation in
-            switch operation.request {
-            case .requestPut(let put): sum + cost(of: put)
-            case .requestTxn(let txn): sum + cost(of: txn)
-            default: sum
-            }
+    static func cost(of request: LogRequest) -> Int64 {
+        switch request.content {
+        case .keys(let keys): cost(of: keys)
+        case .other(let other): other.hasLeaseGrant ? leaseBytes : 0
         }
+    }
+
+    /// A transaction costs as much as its more expensive branch.
+    private static func cost(of request: KeyRequest) -> Int64 {
+        switch request {
+        case .put(let put): overheadBytes + Int64(put.key.count + put.value.count)
+        case .txn(let txn): max(cost(of: txn.success), cost(of: txn.failure))
+        case .range, .delete, .empty: 0
+        }
+    }
+
+    private static func cost(of operations: [KeyRequest]) -> Int64 {
+        operations.reduce(0) { $0 + cost(of: $1) }
     }
 
     /// etcd's estimate of the storage overhead per key.

@@ -1,5 +1,4 @@
 import EtcdProto
-import FoundationEssentials
 import Keyspace
 
 package enum WriteAuthor: Hashable, Sendable {
@@ -51,8 +50,13 @@ struct WriteLog {
         authors[id] = author
     }
 
-    mutating func applied(_ request: InternalRaftRequest, _ outcome: Outcome) -> [LoggedWrite] {
-        let id = request.header.id
+    /// Whether `applied` will need the response.
+    func awaits(_ request: LogRequest) -> Bool {
+        isEnabled && (authors[request.id] ?? olderAuthors[request.id]) != nil
+    }
+
+    mutating func applied(_ request: LogRequest, _ outcome: Outcome) -> [LoggedWrite] {
+        let id = request.id
         guard let author = authors.removeValue(forKey: id) ?? olderAuthors.removeValue(forKey: id),
             let revision = outcome.changes.first?.revision.main
         else { return [] }
@@ -64,11 +68,11 @@ struct WriteLog {
                 LoggedWrite(author: author, operation: operation, key: key, revision: revision)
             )
         }
-        func addPut(_ put: PutRequest) {
+        func addPut(_ put: KeyRequest.Put) {
             rest = rest.dropFirst()
             if isLogged(put.key) { add(.put, Array(put.key)) }
         }
-        func addDeletion(_ deletion: DeleteRangeRequest, _ response: DeleteRangeResponse) {
+        func addDeletion(_ deletion: KeyRequest.Deletion, _ response: DeleteRangeResponse) {
             let runs = loggedRuns(in: rest.prefix(Int(response.deleted)))
             rest = rest.dropFirst(Int(response.deleted))
             let count = runs.reduce(0) { $0 + $1.count }
@@ -78,31 +82,32 @@ struct WriteLog {
             let end = Array(deletion.rangeEnd)
             add(.deleteRange(end: end, count: count, keys: keys), Array(deletion.key))
         }
-        func addBranch(_ txn: TxnRequest, _ response: TxnResponse) {
-            let branch = response.succeeded ? txn.success : txn.failure
-            for (operation, result) in zip(branch, response.responses) {
-                switch operation.request {
-                case .requestPut(let put): addPut(put)
-                case .requestDeleteRange(let range): addDeletion(range, result.responseDeleteRange)
-                case .requestTxn(let nested): addBranch(nested, result.responseTxn)
-                case .requestRange, nil: break
+        func addBranch(_ txn: KeyRequest.Txn, _ response: TxnResponse) {
+            for (operation, result) in zip(txn.branch(response.succeeded), response.responses) {
+                switch operation {
+                case .put(let put): addPut(put)
+                case .delete(let range): addDeletion(range, result.responseDeleteRange)
+                case .txn(let nested): addBranch(nested, result.responseTxn)
+                case .range, .empty: break
                 }
             }
         }
 
-        switch outcome.response {
-        case .put: addPut(request.put)
-        case .deleteRange(let response): addDeletion(request.deleteRange, response)
-        case .txn(let response): addBranch(request.txn, response)
-        case .leaseRevoke:
-            let operation = LoggedWrite.Operation.leaseEnd(request.leaseRevoke.id)
+        switch (request.content, outcome.response) {
+        case (.keys(.put(let put)), _): addPut(put)
+        case (.keys(.delete(let range)), .deleteRange(let response)): addDeletion(range, response)
+        case (.keys(.txn(let txn)), .txn(let response)): addBranch(txn, response)
+        case (.other(let other), .leaseRevoke):
+            let operation = LoggedWrite.Operation.leaseEnd(other.leaseRevoke.id)
             for change in loggedRuns(in: rest).joined() { add(operation, Self.key(of: change)) }
         default: break
         }
         return writes
     }
 
-    private func isLogged(_ key: Data) -> Bool { prefixes.contains { key.starts(with: $0) } }
+    private func isLogged(_ key: ArraySlice<UInt8>) -> Bool {
+        prefixes.contains { key.starts(with: $0) }
+    }
 
     /// The deletions under each prefix. They come in key order, and there may be millions.
     private func loggedRuns(in changes: ArraySlice<Change>) -> [ArraySlice<Change>] {

@@ -40,7 +40,7 @@ extension Keyspace {
     }
 
     /// The error with which the active alarms reject a request, or nil if they allow it.
-    func refusal(of request: InternalRaftRequest) -> EtcdError? {
+    func refusal(of request: LogRequest) -> EtcdError? {
         guard !buckets.isEmpty(.alarm) else { return nil }
         if request.usesKeys, isRaised(.corrupt) { return .corrupt }
         if isRaised(.nospace), request.takesSpace(countingNested: countsNestedPuts) {
@@ -59,27 +59,29 @@ extension Keyspace {
     }
 }
 
-extension InternalRaftRequest {
+extension LogRequest {
     /// Whether a NOSPACE alarm rejects this request.
     fileprivate func takesSpace(countingNested: Bool) -> Bool {
-        hasPut || hasLeaseGrant || hasTxn && txn.takesSpace(countingNested: countingNested)
+        switch content {
+        case .keys(let keys): keys.puts(withinLevels: countingNested ? .max : 1)
+        case .other(let other): other.hasLeaseGrant
+        }
     }
 
     /// Whether a CORRUPT alarm rejects this request.
     fileprivate var usesKeys: Bool {
-        hasPut || hasRange || hasDeleteRange || hasTxn || hasCompaction || hasLeaseGrant
-            || hasLeaseRevoke
+        other.map { $0.hasCompaction || $0.hasLeaseGrant || $0.hasLeaseRevoke } ?? true
     }
 }
 
-extension TxnRequest {
-    fileprivate func takesSpace(countingNested: Bool) -> Bool {
-        (success + failure).contains { operation in
-            switch operation.request {
-            case .requestPut: true
-            case .requestTxn(let txn): countingNested && txn.takesSpace(countingNested: true)
-            case .requestRange, .requestDeleteRange, nil: false
-            }
+extension KeyRequest {
+    /// Whether it is a put, or has one within so many levels of transactions.
+    fileprivate func puts(withinLevels levels: Int) -> Bool {
+        switch self {
+        case .put: true
+        case .txn(let txn):
+            levels > 0 && (txn.success + txn.failure).contains { $0.puts(withinLevels: levels - 1) }
+        case .range, .delete, .empty: false
         }
     }
 }

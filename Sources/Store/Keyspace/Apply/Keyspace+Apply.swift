@@ -1,11 +1,13 @@
 package import EtcdProto
-internal import FoundationEssentials
 
 extension Keyspace {
     /// Applies the command of an entry. The outcome is the same on every member, whatever the
     /// command holds; one that fails changes nothing.
     package func apply(_ request: InternalRaftRequest, index: UInt64, term: UInt64) -> Outcome {
         var work = Int.max
+        guard let request = try? LogRequest(request) else {
+            fatalError("entry \(index) is too large or too deep for the log")
+        }
         guard let outcome = begin(request, index: index, term: term, work: &work) else {
             fatalError("entry \(index) did not finish without a limit")
         }
@@ -17,10 +19,11 @@ extension Keyspace {
     /// batch is sealed.
     ///
     /// - Parameters:
-    ///   - needsResponse: If false, the response leaves out ranges and deleted values.
+    ///   - needsResponse: If false, the response leaves out deleted values and a transaction's
+    ///     operations.
     ///   - work: About how many keys may be handled; reduced by those that were.
     package func begin(
-        _ request: InternalRaftRequest,
+        _ request: LogRequest,
         index: UInt64,
         term: UInt64,
         needsResponse: Bool = true,
@@ -78,15 +81,18 @@ extension Keyspace {
     }
 
     private func slicedCommand(
-        _ request: InternalRaftRequest,
+        _ request: LogRequest,
         _ needsResponse: Bool
     ) throws(EtcdError) -> (any SlicedCommand)? {
-        if request.hasPut { return isCold ? PausablePut(request.put) : nil }
-        if request.hasTxn { return TxnExecution(request.txn, self, needsResponse: needsResponse) }
-        if request.hasDeleteRange {
-            return RangeDeletion(request.deleteRange, self, needsResponse: needsResponse)
+        switch request.content {
+        case .keys(.put(let put)): isCold ? PausablePut(put) : nil
+        case .keys(.txn(let txn)): TxnExecution(txn, self, needsResponse: needsResponse)
+        case .keys(.delete(let deletion)):
+            RangeDeletion(deletion, self, needsResponse: needsResponse)
+        case .other(let other) where other.hasLeaseRevoke:
+            try LeaseRevocation(other.leaseRevoke, self)
+        case .keys, .other: nil
         }
-        return request.hasLeaseRevoke ? try LeaseRevocation(request.leaseRevoke, self) : nil
     }
 
     /// Undoes the changes of a failed transaction. Most errors are caught before the first write,
@@ -112,14 +118,20 @@ extension Keyspace {
 
     /// Applies a command that is not sliced. A failed command changes nothing.
     private func perform(
-        _ request: InternalRaftRequest,
+        _ request: LogRequest,
         _ transaction: inout Transaction
     ) throws(EtcdError) -> ApplyResponse {
-        if request.hasRange { return .range(try range(request.range)) }
-        if request.hasPut {
-            try checkLease(request.put)
-            return .put(try put(request.put, &transaction))
+        switch request.content {
+        case .keys(.put(let request)):
+            try checkLease(request)
+            return .put(try put(request, &transaction))
+        case .keys(.range(let request)): return .range(try range(request))
+        case .keys: return .none
+        case .other(let other): return try perform(other)
         }
+    }
+
+    private func perform(_ request: InternalRaftRequest) throws(EtcdError) -> ApplyResponse {
         if request.hasCompaction {
             try schedule(compactionAt: request.compaction.revision)
             var response = CompactionResponse()
@@ -137,7 +149,7 @@ extension Keyspace {
     }
 
     func put(
-        _ request: PutRequest,
+        _ request: KeyRequest.Put,
         _ transaction: inout Transaction
     ) throws(EtcdError) -> PutResponse {
         let key = request.key
@@ -154,12 +166,14 @@ extension Keyspace {
         let revision = transaction.next
         let lease = request.ignoreLease ? previous?.lease ?? 0 : request.lease
         let history = index.put(key.span, revision, hasLease: lease != 0)
-        let bytes: [UInt8]
-        if request.ignoreValue, let previous {
-            bytes = encode(key, previous.value, history, revision.main, lease)
-        } else {
-            bytes = encode(key, request.value, history, revision.main, lease)
-        }
+        let bytes = Record.encode(
+            key: key,
+            value: request.ignoreValue ? previous?.value ?? [] : request.value,
+            createRevision: history.createRevision,
+            modRevision: revision.main,
+            version: history.version,
+            lease: lease
+        )
         pending.append(RecordKey(revision), bytes)
         transaction.add(Change(revision: revision, isTombstone: false, record: bytes))
         if lease != 0 || !leases.isWithoutKeys { leases.attach(Array(key), to: lease) }
@@ -167,23 +181,6 @@ extension Keyspace {
         response.header.revision = revision.main
         if request.prevKv, let previous { response.prevKv = previous.keyValue }
         return response
-    }
-
-    private func encode(
-        _ key: Data,
-        _ value: some Collection<UInt8>,
-        _ history: KeyHistory,
-        _ revision: Int64,
-        _ lease: Int64
-    ) -> [UInt8] {
-        Record.encode(
-            key: key,
-            value: value,
-            createRevision: history.createRevision,
-            modRevision: revision,
-            version: history.version,
-            lease: lease
-        )
     }
 
     /// Deletes a key that exists.
@@ -201,9 +198,9 @@ extension Keyspace {
 
 /// A put while the cache is cold.
 private final class PausablePut: SlicedCommand {
-    private let request: PutRequest
+    private let request: KeyRequest.Put
 
-    init(_ request: PutRequest) { self.request = request }
+    init(_ request: KeyRequest.Put) { self.request = request }
 
     func step(
         _ keyspace: Keyspace,

@@ -1,9 +1,8 @@
 package import EtcdProto
-internal import FoundationEssentials
 
 extension Keyspace {
-    /// Serves a read-only transaction without a log entry. See `TxnRequest.isReadOnly`.
-    package func read(_ request: TxnRequest) throws(EtcdError) -> TxnResponse {
+    /// Serves a read-only transaction without a log entry. See `KeyRequest.Txn.isReadOnly`.
+    package func read(_ request: KeyRequest.Txn) throws(EtcdError) -> TxnResponse {
         guard let response = try read(request, mayPause: false) else {
             fatalError("transaction did not finish without a limit")
         }
@@ -11,7 +10,7 @@ extension Keyspace {
     }
 
     /// With `mayPause`, returns nil instead of waiting for the disk; see `prefetch(for:)`.
-    package func read(_ request: TxnRequest, mayPause: Bool) throws(EtcdError) -> TxnResponse? {
+    package func read(_ request: KeyRequest.Txn, mayPause: Bool) throws(EtcdError) -> TxnResponse? {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
         var transaction = Transaction(base: revision, mayPause: mayPause)
         var work = Int.max
@@ -25,7 +24,7 @@ extension Keyspace {
     /// Evaluates the comparisons of a read-only transaction, and returns the ranges of the chosen
     /// branch. Each names its revision, so that they can be read after further writes.
     package func ranges(
-        of request: TxnRequest
+        of request: KeyRequest.Txn
     ) throws(EtcdError) -> (succeeded: Bool, ranges: [RangeRequest]) {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
         counters.transactions += 1
@@ -35,28 +34,28 @@ extension Keyspace {
             fatalError("comparisons did not finish without a limit")
         }
         try check(request, choice)
-        var ranges = request.branch(choice.succeeded).map(\.requestRange)
-        for position in ranges.indices where ranges[position].revision <= 0 {
-            ranges[position].revision = revision
+        var ranges: [RangeRequest] = []
+        for case .range(var range) in request.branch(choice.succeeded) {
+            if range.revision <= 0 { range.revision = revision }
+            ranges.append(range)
         }
         return (choice.succeeded, ranges)
     }
 
     /// Checks the whole chosen branch, before the first write.
-    func check(_ request: TxnRequest, _ choice: TxnChoice) throws(EtcdError) {
+    func check(_ request: KeyRequest.Txn, _ choice: TxnChoice) throws(EtcdError) {
         var nested = choice.nested[...]
         for operation in request.branch(choice.succeeded) {
-            switch operation.request {
-            case .requestRange(let range): try checkRevision(range)
-            case .requestPut(let put):
+            switch operation {
+            case .range(let range): try checkRevision(range)
+            case .put(let put):
                 if put.ignoreValue || put.ignoreLease {
-                    let key = put.key
-                    guard index.history(key.span)?.isLive == true else { throw .keyNotFound }
+                    guard index.history(put.key.span)?.isLive == true else { throw .keyNotFound }
                 }
                 try checkLease(put)
-            case .requestTxn(let txn):
+            case .txn(let txn):
                 if let first = nested.popFirst() { try check(txn, first) }
-            case .requestDeleteRange, nil: break
+            case .delete, .empty: break
             }
         }
     }
@@ -66,26 +65,5 @@ extension Keyspace {
         guard request.revision != 0 else { return }
         guard request.revision <= revision else { throw .futureRev }
         guard request.revision >= compactRevision else { throw .compacted }
-    }
-}
-
-extension TxnRequest {
-    func branch(_ succeeded: Bool) -> [RequestOp] { succeeded ? success : failure }
-
-    /// Whether both branches only read: then no entry is needed.
-    package var isReadOnly: Bool {
-        (success + failure).allSatisfy { $0.range != nil }
-    }
-
-    /// Whether both branches hold only serializable reads: then no quorum is needed.
-    package var isSerializable: Bool {
-        (success + failure).allSatisfy { $0.range?.serializable == true }
-    }
-}
-
-extension RequestOp {
-    fileprivate var range: RangeRequest? {
-        guard case .requestRange(let range) = request else { return nil }
-        return range
     }
 }

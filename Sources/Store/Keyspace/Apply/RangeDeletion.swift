@@ -9,9 +9,9 @@ final class RangeDeletion: SlicedCommand {
     /// Keys per index lookup. Kept small because large values use up the work budget quickly.
     private static let keysPerRound = 128
 
-    init(_ request: DeleteRangeRequest, _ keyspace: Keyspace, needsResponse: Bool) {
+    init(_ request: KeyRequest.Deletion, _ keyspace: Keyspace, needsResponse: Bool) {
         keyspace.counters.deletes += 1
-        rest = KeyRange(key: request.key, rangeEnd: request.rangeEnd)
+        rest = KeyRange(key: request.key.span, rangeEnd: request.rangeEnd.span)
         returnsValues = request.prevKv && needsResponse
     }
 

@@ -1,5 +1,4 @@
 internal import EtcdProto
-internal import FoundationEssentials
 
 /// The branch chosen for a transaction and for the transactions nested in that branch.
 struct TxnChoice {
@@ -20,7 +19,7 @@ struct TxnComparisons {
 
     /// Returns nil when `work` is used up first, or the transaction pauses.
     mutating func choose(
-        _ request: TxnRequest,
+        _ request: KeyRequest.Txn,
         _ keyspace: Keyspace,
         _ transaction: inout Transaction,
         work: inout Int
@@ -30,7 +29,7 @@ struct TxnComparisons {
     }
 
     private mutating func chooseBranch(
-        _ request: TxnRequest,
+        _ request: KeyRequest.Txn,
         _ keyspace: Keyspace,
         _ transaction: inout Transaction,
         _ work: inout Int
@@ -47,8 +46,7 @@ struct TxnComparisons {
             position += 1
         }
         var nested: [TxnChoice] = []
-        for operation in request.branch(succeeded) {
-            guard case .requestTxn(let txn) = operation.request else { continue }
+        for case .txn(let txn) in request.branch(succeeded) {
             guard let choice = chooseBranch(txn, keyspace, &transaction, &work) else { return nil }
             nested.append(choice)
         }
@@ -56,7 +54,7 @@ struct TxnComparisons {
     }
 
     private mutating func evaluate(
-        _ compare: Compare,
+        _ compare: KeyRequest.Comparison,
         _ keyspace: Keyspace,
         _ transaction: inout Transaction,
         _ work: inout Int
@@ -66,7 +64,7 @@ struct TxnComparisons {
             hasFoundKey = false
         }
         var (holds, found) = (true, hasFoundKey)
-        let range = rest ?? KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
+        let range = rest ?? KeyRange(key: compare.key.span, rangeEnd: compare.rangeEnd.span)
         let next = keyspace.index.consume(range) { page, position in
             let history = page.histories[position]
             guard holds, work > 0 else { return false }
@@ -124,14 +122,13 @@ extension CompareState {
     }
 }
 
-extension Compare {
-    /// Compares with the operand of the target; an operand of another target counts as zero.
+extension KeyRequest.Comparison {
     fileprivate func holds(for state: CompareState) -> Bool {
         switch target {
-        case .version: holds(state.version, version)
-        case .create: holds(state.createRevision, createRevision)
-        case .mod: holds(state.modRevision, modRevision)
-        case .lease: holds(state.lease, lease)
+        case .version: holds(state.version, number)
+        case .create: holds(state.createRevision, number)
+        case .mod: holds(state.modRevision, number)
+        case .lease: holds(state.lease, number)
         case .value: holds(state.value, value)
         // An unknown target compares as equal.
         case .UNRECOGNIZED: holds(0, 0)
@@ -142,7 +139,7 @@ extension Compare {
         holds(isEqual: left == right, isGreater: left > right)
     }
 
-    private func holds(_ left: ArraySlice<UInt8>, _ right: Data) -> Bool {
+    private func holds(_ left: ArraySlice<UInt8>, _ right: ArraySlice<UInt8>) -> Bool {
         holds(
             isEqual: left.span.isEqual(to: right.span),
             isGreater: right.span.precedes(left.span)

@@ -3,19 +3,20 @@ internal import FoundationEssentials
 
 /// Runs a transaction: chooses its branches, checks them, then runs their operations in order.
 final class TxnExecution: SlicedCommand {
-    private let request: TxnRequest
+    private let request: KeyRequest.Txn
     private let needsResponse: Bool
     private var comparisons = TxnComparisons()
     private var choice: TxnChoice?
     /// The operations of the chosen branches, with those of nested transactions in their place.
-    private var operations: [RequestOp] = []
-    /// One for each operation that has finished.
+    private var operations: [KeyRequest] = []
+    private var finishedCount = 0
+    /// One for each operation that has finished, if the response is needed.
     private var responses: [ResponseOp] = []
     private var deletion: RangeDeletion?
     private var reading: TxnRange?
     private(set) var mayRollBack = false
 
-    init(_ request: TxnRequest, _ keyspace: Keyspace, needsResponse: Bool) {
+    init(_ request: KeyRequest.Txn, _ keyspace: Keyspace, needsResponse: Bool) {
         keyspace.counters.transactions += 1
         self.request = request
         self.needsResponse = needsResponse
@@ -34,87 +35,107 @@ final class TxnExecution: SlicedCommand {
             choice = chosen
         }
         guard let choice else { return nil }
-        while responses.count < operations.count {
-            let operation = operations[responses.count]
-            guard let response = try run(operation, keyspace, &transaction, &work) else {
+        if needsResponse { responses.reserveCapacity(operations.count) }
+        while finishedCount < operations.count {
+            guard try run(operations[finishedCount], keyspace, &transaction, &work) else {
                 return nil
             }
-            responses.append(response)
+            finishedCount += 1
         }
         var unused = responses[...]
-        var response = Self.assemble(request, choice, &unused)
+        var response = needsResponse ? Self.assemble(request, choice, &unused) : TxnResponse()
         response.header.revision = transaction.current
         return .txn(response)
     }
 
-    private func collectOperations(of request: TxnRequest, _ choice: TxnChoice) {
+    private func collectOperations(of request: KeyRequest.Txn, _ choice: TxnChoice) {
         var nested = choice.nested[...]
-        for operation in request.branch(choice.succeeded) {
-            if case .requestTxn(let txn) = operation.request {
+        let branch = request.branch(choice.succeeded)
+        operations.reserveCapacity(branch.count)
+        for operation in branch {
+            if case .txn(let txn) = operation {
                 collectOperations(of: txn, nested.removeFirst())
                 continue
             }
             // Such a put fails if the transaction has deleted its key.
-            if case .requestPut(let put) = operation.request, put.ignoreValue || put.ignoreLease {
+            if case .put(let put) = operation, put.ignoreValue || put.ignoreLease {
                 mayRollBack = true
             }
             operations.append(operation)
         }
     }
 
-    /// Returns nil when the operation needs another slice.
+    /// Returns false when the operation needs another slice.
     private func run(
-        _ operation: RequestOp,
+        _ operation: KeyRequest,
         _ keyspace: Keyspace,
         _ transaction: inout Transaction,
         _ work: inout Int
-    ) throws(EtcdError) -> ResponseOp? {
-        var response = ResponseOp()
-        switch operation.request {
-        case .requestPut(let put):
+    ) throws(EtcdError) -> Bool {
+        switch operation {
+        case .put(let put):
             if keyspace.isCold {
                 let previous = keyspace.previous(for: put, at: transaction.current)
-                if keyspace.pauses(&transaction, for: previous) { return nil }
+                if keyspace.pauses(&transaction, for: previous) { return false }
             }
-            response.responsePut = try keyspace.put(put, &transaction)
-        case .requestDeleteRange(let request):
+            let done = try keyspace.put(put, &transaction)
+            add(.responsePut(done))
+        case .delete(let request):
             let current = deletion ?? RangeDeletion(request, keyspace, needsResponse: needsResponse)
             deletion = current
-            guard let done = current.delete(keyspace, &transaction, work: &work) else { return nil }
+            guard let done = current.delete(keyspace, &transaction, work: &work) else {
+                return false
+            }
             deletion = nil
-            response.responseDeleteRange = done
-        case .requestRange where !needsResponse: break
-        case .requestRange where transaction.responseBytes > keyspace.mostHeldBytes: reading = nil
-        case .requestRange(let range) where range.rangeEnd.isEmpty:
+            add(.responseDeleteRange(done))
+        case .range where !needsResponse || transaction.responseBytes > keyspace.mostHeldBytes:
+            reading = nil
+            add(nil)
+        case .range(let range) where range.rangeEnd.isEmpty:
             if keyspace.isCold, !range.countOnly {
                 let version = try keyspace.findVersion(for: range, current: transaction.current)
-                if keyspace.pauses(&transaction, for: version) { return nil }
+                if keyspace.pauses(&transaction, for: version) { return false }
             }
-            response.responseRange = try keyspace.rows(range, current: transaction.current).response
-        case .requestRange(let range):
+            let done = try keyspace.rows(range, current: transaction.current).response
+            add(.responseRange(done))
+        case .range(let range):
             if reading == nil { reading = try TxnRange(range, keyspace, transaction.current) }
             guard let done = try reading?.read(keyspace, &transaction, work: &work) else {
-                return nil
+                return false
             }
             reading = nil
-            response.responseRange = done
-        case .requestTxn, nil: break
+            add(.responseRange(done))
+        case .txn, .empty: add(nil)
         }
-        return response
+        return true
+    }
+
+    private func add(_ result: @autoclosure () -> ResponseOp.OneOf_Response?) {
+        guard needsResponse else { return }
+        var response = ResponseOp()
+        response.response = result()
+        responses.append(response)
     }
 
     /// Nested responses carry an empty header.
     private static func assemble(
-        _ request: TxnRequest,
+        _ request: KeyRequest.Txn,
         _ choice: TxnChoice,
         _ responses: inout ArraySlice<ResponseOp>
     ) -> TxnResponse {
         var response = TxnResponse()
         response.header = ResponseHeader()
         response.succeeded = choice.succeeded
+        let branch = request.branch(choice.succeeded)
+        guard !choice.nested.isEmpty else {
+            // Shares the storage, if these are all.
+            response.responses = Array(responses.prefix(branch.count))
+            responses.removeFirst(branch.count)
+            return response
+        }
         var nested = choice.nested[...]
-        for operation in request.branch(choice.succeeded) {
-            guard case .requestTxn(let txn) = operation.request else {
+        for operation in branch {
+            guard case .txn(let txn) = operation else {
                 response.responses.append(responses.removeFirst())
                 continue
             }

@@ -36,16 +36,26 @@ extension AuthStore {
     /// Requires access to every key that the range can hold.
     package func check(
         _ access: Access,
-        _ range: @autoclosure () -> KeyRange,
+        _ range: KeyRange,
         by identity: AuthIdentity
     ) throws(EtcdError) {
-        guard isEnabled else { return }
-        guard identity.revision != 0 else { throw .userEmpty }
-        guard identity.revision >= revision else { throw .authOldRevision }
-        guard let granted = grants[Data(identity.name.utf8)] else { throw .permissionDenied }
-        if granted.isRoot { return }
-        let keys = access == .read ? granted.readable : granted.writable
-        guard keys.covers(range()) else { throw .permissionDenied }
+        let end: [UInt8] =
+            switch range.end {
+            case .single: []
+            case .below(let end): end
+            case .unbounded: [0]
+            }
+        try permissions(of: identity).check(access, range.from.span, to: end.span)
+    }
+
+    func permissions(of identity: AuthIdentity) -> Permissions {
+        guard isEnabled else { return .all }
+        guard identity.revision != 0 else { return .denied(.userEmpty) }
+        guard identity.revision >= revision else { return .denied(.authOldRevision) }
+        guard let granted = grants[Data(identity.name.utf8)] else {
+            return .denied(.permissionDenied)
+        }
+        return granted.isRoot ? .all : .granted(granted)
     }
 
     /// Rejects a finished read if users or roles differ from those it was authenticated against.
@@ -53,5 +63,29 @@ extension AuthStore {
         if isEnabled, identity.revision != 0, identity.revision != revision {
             throw .authOldRevision
         }
+    }
+}
+
+/// What one caller may do, looked up once for all keys of a request.
+enum Permissions {
+    case all
+    case granted(Grants)
+    case denied(EtcdError)
+
+    /// Takes a request's `key` and `range_end`.
+    func check(_ access: AuthStore.Access, _ key: Span<UInt8>, to end: Span<UInt8>)
+        throws(EtcdError)
+    {
+        switch self {
+        case .all: break
+        case .denied(let error): throw error
+        case .granted(let grants):
+            let keys = access == .read ? grants.readable : grants.writable
+            guard keys.covers(key, to: end) else { throw .permissionDenied }
+        }
+    }
+
+    func check(_ access: AuthStore.Access, _ key: Span<UInt8>) throws(EtcdError) {
+        try check(access, key, to: key.extracting(first: 0))
     }
 }

@@ -55,10 +55,15 @@ struct KeySet: Sendable {
         }
     }
 
-    func covers(_ range: KeyRange) -> Bool {
-        let wanted = Interval(range)
-        let next = intervals.partitionPoint { !wanted.from.precedes($0.from) }
-        return next > 0 && intervals[next - 1].reaches(wanted.to)
+    /// Takes a request's `key` and `range_end`.
+    func covers(_ key: Span<UInt8>, to end: Span<UInt8>) -> Bool {
+        let next = intervals.partitionPoint { interval in
+            let from = interval.from
+            return !key.precedes(from.span)
+        }
+        guard next > 0 else { return false }
+        guard let to = intervals[next - 1].to else { return true }
+        return key.precedes(to.span) && !end.isUnboundedEnd && !to.span.precedes(end)
     }
 }
 

@@ -5,38 +5,24 @@ internal import FoundationEssentials
 extension Keyspace {
     /// Checks a log entry against the user in its header. The proposing member alone checks
     /// compactions, alarms and lease grants, as in etcd.
-    func authorize(_ request: InternalRaftRequest) throws(EtcdError) {
+    func authorize(_ request: LogRequest) throws(EtcdError) {
         guard auth.isEnabled, !ignoresAuth else { return }
-        let identity = request.identity
-        if request.hasRange { return try authorize(request.range, by: identity) }
-        if request.hasPut { return try authorize(request.put, by: identity) }
-        if request.hasDeleteRange { return try authorize(request.deleteRange, by: identity) }
-        if request.hasTxn { return try authorize(request.txn, by: identity) }
-        if request.hasLeaseRevoke {
-            try authorize(.write, keysOf: LeaseID(request.leaseRevoke.id), by: identity)
+        switch request.content {
+        case .keys(let keys): try authorize(keys, by: request.identity)
+        case .other(let other) where other.hasLeaseRevoke:
+            try authorize(.write, keysOf: LeaseID(other.leaseRevoke.id), by: request.identity)
+        case .other: break
         }
     }
 
     package func authorize(_ range: RangeRequest, by identity: AuthIdentity) throws(EtcdError) {
-        try auth.check(.read, KeyRange(key: range.key, rangeEnd: range.rangeEnd), by: identity)
+        try authorize(range, auth.permissions(of: identity))
     }
 
-    /// Checks the comparisons and both branches at every depth, whichever branch will run.
-    package func authorize(_ txn: TxnRequest, by identity: AuthIdentity) throws(EtcdError) {
+    /// Checks a transaction's comparisons and both branches at every depth, whichever will run.
+    package func authorize(_ request: KeyRequest, by identity: AuthIdentity) throws(EtcdError) {
         guard auth.isEnabled else { return }
-        for compare in txn.compare {
-            let range = KeyRange(key: compare.key, rangeEnd: compare.rangeEnd)
-            try auth.check(.read, range, by: identity)
-        }
-        for operation in txn.success + txn.failure {
-            switch operation.request {
-            case .requestRange(let range): try authorize(range, by: identity)
-            case .requestPut(let put): try authorize(put, by: identity)
-            case .requestDeleteRange(let deletion): try authorize(deletion, by: identity)
-            case .requestTxn(let nested): try authorize(nested, by: identity)
-            case nil: break
-            }
-        }
+        try authorize(request, identity, auth.permissions(of: identity))
     }
 
     /// Requires access to every key that is attached to a lease. An unknown lease passes.
@@ -46,25 +32,38 @@ extension Keyspace {
         by identity: AuthIdentity
     ) throws(EtcdError) {
         guard auth.rootDenial(identity) != nil else { return }
-        for key in leases[lease]?.keys ?? [] {
-            try auth.check(access, KeyRange(from: key, end: .single), by: identity)
-        }
+        let permissions = auth.permissions(of: identity)
+        for key in leases[lease]?.keys ?? [] { try permissions.check(access, key.span) }
     }
 
-    private func authorize(_ put: PutRequest, by identity: AuthIdentity) throws(EtcdError) {
-        let key = KeyRange(from: Array(put.key), end: .single)
-        try auth.check(.write, key, by: identity)
-        if put.lease != 0 { try authorize(.write, keysOf: LeaseID(put.lease), by: identity) }
-        if put.prevKv { try auth.check(.read, key, by: identity) }
+    private func authorize(_ range: RangeRequest, _ permissions: Permissions) throws(EtcdError) {
+        let (key, end) = (range.key, range.rangeEnd)
+        try permissions.check(.read, key.span, to: end.span)
     }
 
     private func authorize(
-        _ deletion: DeleteRangeRequest,
-        by identity: AuthIdentity
+        _ request: KeyRequest,
+        _ identity: AuthIdentity,
+        _ permissions: Permissions
     ) throws(EtcdError) {
-        let range = KeyRange(key: deletion.key, rangeEnd: deletion.rangeEnd)
-        try auth.check(.write, range, by: identity)
-        if deletion.prevKv { try auth.check(.read, range, by: identity) }
+        switch request {
+        case .range(let range): try authorize(range, permissions)
+        case .put(let put):
+            try permissions.check(.write, put.key.span)
+            if put.lease != 0 { try authorize(.write, keysOf: LeaseID(put.lease), by: identity) }
+            if put.prevKv { try permissions.check(.read, put.key.span) }
+        case .delete(let deletion):
+            let (key, end) = (deletion.key, deletion.rangeEnd)
+            try permissions.check(.write, key.span, to: end.span)
+            if deletion.prevKv { try permissions.check(.read, key.span, to: end.span) }
+        case .txn(let txn):
+            for compare in txn.compare {
+                try permissions.check(.read, compare.key.span, to: compare.rangeEnd.span)
+            }
+            for operation in txn.success { try authorize(operation, identity, permissions) }
+            for operation in txn.failure { try authorize(operation, identity, permissions) }
+        case .empty: break
+        }
     }
 
     /// Nil if the entry holds no auth command.

@@ -93,13 +93,18 @@ struct PackedKeys: Sendable {
         let shared = count == 0 ? length : sharedCount(0, key.span)
         bytes.insert(contentsOf: key, at: begin)
         ends.insert(UInt32(begin), at: position)
-        for later in position..<ends.count { ends[later] += UInt32(length) }
+        Self.shift(&ends, from: position, by: UInt32(length))
         heads.insert(0, at: position)
         if count > 1, shared >= prefixCount {
             heads[position] = PackedKeys.head(key.span, from: prefixCount)
         } else {
             setHeads(prefixCount: shared)
         }
+    }
+
+    private static func shift(_ ends: inout [UInt32], from position: Int, by length: UInt32) {
+        var ends = ends.mutableSpan
+        for later in position..<ends.count { ends[later] &+= length }
     }
 
     /// Replaces the first key with a smaller one.

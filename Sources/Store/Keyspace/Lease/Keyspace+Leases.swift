@@ -38,7 +38,7 @@ extension Keyspace {
         return response
     }
 
-    func checkLease(_ request: PutRequest) throws(EtcdError) {
+    func checkLease(_ request: KeyRequest.Put) throws(EtcdError) {
         guard request.lease == 0 || leases[LeaseID(request.lease)] != nil else {
             throw .leaseNotFound
         }

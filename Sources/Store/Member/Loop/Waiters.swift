@@ -16,7 +16,7 @@ struct Waiters {
         /// the log.
         let data: [UInt8]
         /// The proposal before it was encoded, so that it need not be decoded to be applied.
-        let request: InternalRaftRequest?
+        let request: LogRequest?
         let since: Tick
         /// Whether the proposal is valid only while this member leads.
         var isLeaders = false

@@ -210,11 +210,12 @@ extension Membership {
             _ = setAttributes(attributes, of: member)
         case .setClusterVersion(let version):
             setClusterVersion(version)
-        case .request(let request) where request.hasClusterMemberAttrSet:
-            let change = request.clusterMemberAttrSet
-            _ = setAttributes(change.attributes, of: MemberID(rawValue: change.memberID))
-        case .request(let request) where request.hasClusterVersionSet:
-            if let version = ServerVersion(request.clusterVersionSet.ver) {
+        case .request(let entry):
+            guard let request = entry.other else { break }
+            if request.hasClusterMemberAttrSet {
+                let change = request.clusterMemberAttrSet
+                _ = setAttributes(change.attributes, of: MemberID(rawValue: change.memberID))
+            } else if let version = ServerVersion(request.clusterVersionSet.ver) {
                 setClusterVersion(version)
             }
         default: break

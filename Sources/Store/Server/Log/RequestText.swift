@@ -22,7 +22,9 @@ enum RequestText {
         return shortened(content ?? "")
     }
 
-    static func command(_ command: InternalRaftRequest, named name: String) -> String {
+    static func command(_ entry: [UInt8], named name: String) -> String {
+        guard let command = try? InternalRaftRequest(serializedBytes: entry, options: .logEntry)
+        else { return name }
         let content =
             switch name {
             case "Put": "put:<\(text(command.put))>"

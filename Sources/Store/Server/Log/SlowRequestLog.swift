@@ -1,4 +1,3 @@
-import EtcdProto
 import GRPC
 import Keyspace
 import Logging
@@ -52,13 +51,13 @@ final class SlowRequestLog {
     }
 
     func noteCommand(
-        _ command: InternalRaftRequest,
+        _ command: LogRequest,
         named name: @autoclosure () -> String,
         _ seconds: Double,
         _ failure: EtcdError?
     ) {
         guard seconds > applySeconds else { return }
-        let text = RequestText.command(command, named: name())
+        let text = RequestText.command(command.data, named: name())
         var fields: Logger.Metadata = ["prefix": "", "request": "\(text)"]
         if let failure { fields["error"] = "\(failure.message)" }
         logSlowApply(seconds, fields)

@@ -8,12 +8,10 @@ import Prometheus
 final class ApplyTimings: ApplyObserver {
     private typealias Operation = (name: String, matches: @Sendable (InternalRaftRequest) -> Bool)
 
-    /// With etcd's names, the most frequent first. The last one matches everything.
-    private static let operations: [Operation] = [
-        ("Put", { $0.hasPut }),
-        ("Txn", { $0.hasTxn }),
-        ("DeleteRange", { $0.hasDeleteRange }),
-        ("Range", { $0.hasRange }),
+    /// With etcd's names, in the order of `KeyRequest.Kind`.
+    private static let keyOperations = ["Range", "Put", "DeleteRange", "Txn"]
+    /// The last one matches everything.
+    private static let otherOperations: [Operation] = [
         ("Compaction", { $0.hasCompaction }),
         ("LeaseGrant", { $0.hasLeaseGrant }),
         ("LeaseRevoke", { $0.hasLeaseRevoke }),
@@ -39,6 +37,8 @@ final class ApplyTimings: ApplyObserver {
         ("unknown", { _ in true }),
     ]
 
+    private static let operations = keyOperations + otherOperations.map(\.name)
+
     private let slow: SlowRequestLog
     /// Parallel to `operations`.
     private let durations = operations.map { _ in OutcomeDurations(doublingFrom: 0.0001, count: 20)
@@ -55,24 +55,32 @@ final class ApplyTimings: ApplyObserver {
         start = .now()
     }
 
-    func didApply(_ request: InternalRaftRequest, _ result: Result<ApplyResponse, EtcdError>) {
-        let seconds = start.secondsAgo
-        guard let position = Self.operations.firstIndex(where: { $0.matches(request) }) else {
-            return
+    private static func position(of request: LogRequest) -> Int? {
+        switch request.content {
+        case .keys(let keys): keys.kind.map { Int($0.rawValue) }
+        case .other(let other):
+            otherOperations.firstIndex { $0.matches(other) }.map { keyOperations.count + $0 }
         }
+    }
+
+    func didApply(_ request: LogRequest, _ result: Result<ApplyResponse, EtcdError>) {
+        let seconds = start.secondsAgo
+        guard let position = Self.position(of: request) else { return }
         var failure: EtcdError?
         if case .failure(let error) = result { failure = error }
         // etcd does not count a revision that is already compacted as a failure.
         durations[position].observe(seconds, isSuccess: failure == nil || failure == .compacted)
         if case .success(.leaseGrant(let lease)) = result { leaseTTLs.observe(Double(lease.ttl)) }
-        if case .success(.leaseRevoke) = result { onLeaseEnded?(LeaseID(request.leaseRevoke.id)) }
-        slow.noteCommand(request, named: Self.operations[position].name, seconds, failure)
+        if case .success(.leaseRevoke) = result, let other = request.other {
+            onLeaseEnded?(LeaseID(other.leaseRevoke.id))
+        }
+        slow.noteCommand(request, named: Self.operations[position], seconds, failure)
     }
 
     func export(to out: inout Exposition) {
         out.begin("etcd_server_apply_duration_seconds", .histogram, "Time to apply a command.")
         for (operation, durations) in zip(Self.operations, durations) {
-            durations.export([("op", operation.name), ("version", "v3")], to: &out)
+            durations.export([("op", operation), ("version", "v3")], to: &out)
         }
         out.histogram("etcd_debugging_lease_ttl_total", leaseTTLs, "TTLs of granted leases.")
     }

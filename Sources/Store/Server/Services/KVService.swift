@@ -1,9 +1,9 @@
 import EtcdProto
+import FoundationEssentials
 import GRPC
 import Keyspace
 import Member
 import NIOCore
-import SwiftProtobuf
 
 /// `etcdserverpb.KV`. Reads use the local state after a read barrier; writes go through the Raft
 /// log.
@@ -24,9 +24,9 @@ final class KVService {
         case "Range": calls.unary(range)
         case "RangeStream" where member.configuration.serverVersion >= .firstWithRangeStream:
             calls.streaming { RangeStreamCall($0, self.calls).start() }
-        case "Put": calls.unary(put)
-        case "DeleteRange": calls.unary(deleteRange)
-        case "Txn": calls.unary(txn)
+        case "Put": calls.unary(.put, serve)
+        case "DeleteRange": calls.unary(.delete, serve)
+        case "Txn": calls.unary(.txn, serve)
         case "Compact": calls.unary(requiring: .root, compact)
         default: nil
         }
@@ -37,8 +37,11 @@ final class KVService {
         _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<RangeResponse>
     ) {
-        guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
-        else { return }
+        do throws(EtcdError) {
+            try member.keyspace.check(request)
+        } catch {
+            return reply(.failure(error))
+        }
         behindBarrier(isNeeded: !request.serializable, reply) {
             guard request.rangeEnd.isEmpty else {
                 return self.read(.range(request), call) { reply(.failure($0)) }
@@ -73,73 +76,28 @@ final class KVService {
         }
     }
 
-    private func put(
-        _ request: PutRequest,
-        _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<PutResponse>
+    /// A put, a deletion or a transaction.
+    private func serve(
+        _ request: KeyRequest,
+        _ entry: Result<LogRequest, EtcdError>,
+        _ call: UnaryCall
     ) {
-        guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
-        else { return }
-        var command = InternalRaftRequest()
-        command.put = request
-        let respond: ServiceCalls.Reply<PutResponse> = { [calls] result in
-            guard case .success(let put) = result, !put.hasPrevKv else { return reply(result) }
-            var message = ByteBufferAllocator().buffer(capacity: ByteBuffer.responseOverhead)
-            message.writeHeader(put.header)
-            calls.respond(to: call, encoded: message)
-        }
-        calls.propose(consume command, for: call, respond) { response in
-            guard case .put(var put) = response else { return nil }
-            put.header = self.calls.header(revision: put.header.revision)
-            return put
+        do throws(EtcdError) {
+            try member.keyspace.check(request, maxOps: maxOperations)
+            if case .txn(let txn) = request, txn.isReadOnly { return read(txn, call) }
+            calls.propose(try entry.get(), for: call)
+        } catch {
+            calls.fail(call, error)
         }
     }
 
-    private func deleteRange(
-        _ request: DeleteRangeRequest,
-        _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<DeleteRangeResponse>
-    ) {
-        guard passes({ () throws(EtcdError) in try self.member.keyspace.check(request) }, reply)
-        else { return }
-        var command = InternalRaftRequest()
-        command.deleteRange = request
-        calls.propose(consume command, for: call, replying(to: call, reply)) { response in
-            guard case .deleteRange(var deletion) = response else { return nil }
-            deletion.header = self.calls.header(revision: deletion.header.revision)
-            return deletion
-        }
-    }
-
-    private func txn(
-        _ request: TxnRequest,
-        _ call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<TxnResponse>
-    ) {
-        let limit = maxOperations
-        guard
-            passes(
-                { () throws(EtcdError) in try self.member.keyspace.check(request, maxOps: limit) },
-                reply
-            )
-        else { return }
-        if request.isReadOnly {
-            let operations = request.success + request.failure
-            if operations.contains(where: { !$0.requestRange.rangeEnd.isEmpty }) {
-                return behindBarrier(isNeeded: !request.isSerializable, reply) {
-                    self.read(.transaction(request), call) { reply(.failure($0)) }
-                }
+    private func read(_ txn: KeyRequest.Txn, _ call: UnaryCall) {
+        let reply: ServiceCalls.Reply<TxnResponse> = { [calls] in calls.finish(call, $0) }
+        behindBarrier(isNeeded: !txn.isSerializable, reply) {
+            if txn.hasOnlyRanges(where: \.rangeEnd.isEmpty) {
+                return self.readSingleKeys(txn, call, reply)
             }
-            return behindBarrier(isNeeded: !request.isSerializable, reply) {
-                self.readSingleKeys(request, call, reply)
-            }
-        }
-        var command = InternalRaftRequest()
-        command.txn = request
-        calls.propose(consume command, for: call, replying(to: call, reply)) { response in
-            guard case .txn(var txn) = response else { return nil }
-            txn.header = self.calls.header(revision: txn.header.revision)
-            return txn
+            self.read(.transaction(txn), call) { reply(.failure($0)) }
         }
     }
 
@@ -172,18 +130,20 @@ final class KVService {
     }
 
     private func readSingleKeys(
-        _ request: TxnRequest,
+        _ request: KeyRequest.Txn,
         _ call: ServerCall,
         _ reply: @escaping ServiceCalls.Reply<TxnResponse>,
         isPrefetched: Bool = false
     ) {
         do throws(EtcdError) {
             let reader = try calls.auth.reader(of: call)
-            try member.keyspace.authorize(request, by: reader)
+            try member.keyspace.authorize(.txn(request), by: reader)
             try member.keyspace.auth.checkUnchanged(since: reader)
             guard var response = try member.keyspace.read(request, mayPause: !isPrefetched) else {
                 let again = { self.readSingleKeys(request, call, reply, isPrefetched: true) }
-                guard let prefetch = member.keyspace.prefetch(for: request) else { return again() }
+                guard let prefetch = member.keyspace.prefetch(for: .txn(request)) else {
+                    return again()
+                }
                 return calls.prefetch(prefetch, for: call, then: again)
             }
             response.header = calls.header(revision: response.header.revision)
@@ -198,33 +158,6 @@ final class KVService {
 
     private func retryWithRoom(_ call: ServerCall, _ read: @escaping () -> Void) {
         calls.largeResponses.awaitRoom(for: call) { self.calls.loop.perform(read) }
-    }
-
-    /// Like `reply`, but a large response is encoded on another thread.
-    private func replying<Response: KeysResponse & SwiftProtobuf.Message>(
-        to call: ServerCall,
-        _ reply: @escaping ServiceCalls.Reply<Response>
-    ) -> ServiceCalls.Reply<Response> {
-        { [calls] result in
-            guard case .success(let response) = result, response.isLarge else {
-                return reply(result)
-            }
-            calls.respond(to: call, withLarge: response)
-        }
-    }
-
-    /// Whether the request is valid. If not, the error has been sent.
-    private func passes<Response>(
-        _ check: () throws(EtcdError) -> Void,
-        _ reply: ServiceCalls.Reply<Response>
-    ) -> Bool {
-        do throws(EtcdError) {
-            try check()
-            return true
-        } catch {
-            reply(.failure(error))
-            return false
-        }
     }
 
     /// Runs `body` on the loop. If `isNeeded`, first waits for a ReadIndex barrier, so that the

@@ -147,8 +147,7 @@ final class LeaseService {
         do {
             request = try LeaseKeepAliveRequest(clientRequest: message)
         } catch {
-            let text = "grpc: error unmarshalling request: \(error)"
-            return reply(.end(GRPCStatus(.internalError, text)))
+            return reply(.end(ServiceCalls.status(malformed: error)))
         }
         if let error = denial(.write, keysOf: [LeaseID(request.id)], stream) {
             return reply(.end(ServiceCalls.status(error)))
@@ -159,7 +158,9 @@ final class LeaseService {
         asker.renew(LeaseID(id), isWanted: { !stream.isOver }) { result in
             switch result {
             case .success(let ttl):
-                var response = ByteBufferAllocator().buffer(capacity: 2 * ByteBuffer.responseOverhead)
+                var response = ByteBufferAllocator().buffer(
+                    capacity: 2 * ByteBuffer.responseOverhead
+                )
                 response.writeHeader(header)
                 response.writeField(2, varint: UInt64(bitPattern: id))
                 response.writeField(3, varint: UInt64(bitPattern: ttl ?? 0))

@@ -10,7 +10,7 @@ import NIOCore
 final class RangeReadCall {
     enum Request {
         case range(RangeRequest)
-        case transaction(TxnRequest)
+        case transaction(KeyRequest.Txn)
     }
 
     private let request: Request
@@ -57,8 +57,8 @@ final class RangeReadCall {
                 try keyspace.authorize(range, by: reader)
                 walk = try RangeWalk(range, keyspace)
             case .transaction(let txn):
-                try keyspace.authorize(txn, by: reader)
-                if !isPrefetched, let prefetch = keyspace.prefetch(for: txn) {
+                try keyspace.authorize(.txn(txn), by: reader)
+                if !isPrefetched, let prefetch = keyspace.prefetch(for: .txn(txn)) {
                     return calls.prefetch(prefetch, for: call) { self.begin(isPrefetched: true) }
                 }
                 let (succeeded, ranges) = try keyspace.ranges(of: txn)

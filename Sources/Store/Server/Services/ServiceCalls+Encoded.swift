@@ -1,4 +1,6 @@
+import EtcdProto
 import GRPC
+import Keyspace
 import NIOCore
 import NIOPosix
 import SwiftProtobuf
@@ -13,8 +15,35 @@ extension ServiceCalls {
         largeResponses.respond(to: call, with: message)
     }
 
-    /// Encodes on another thread, for a response that would hold up the member's loop.
-    func respond(to call: ServerCall, withLarge response: some SwiftProtobuf.Message) {
+    /// Responds to a put, a deletion or a transaction that has been applied.
+    func respond(to call: UnaryCall, with applied: ApplyResponse) {
+        switch applied {
+        case .put(let put) where !put.hasPrevKv:
+            var message = ByteBufferAllocator().buffer(capacity: ByteBuffer.responseOverhead)
+            message.writeHeader(header(revision: put.header.revision))
+            respond(to: call, encoded: message)
+        case .put(var put):
+            put.header = header(revision: put.header.revision)
+            finish(call, .success(put))
+        case .deleteRange(var deletion):
+            deletion.header = header(revision: deletion.header.revision)
+            respond(to: call, withKeys: deletion)
+        case .txn(var txn):
+            txn.header = header(revision: txn.header.revision)
+            guard let message = TxnEncoder.encode(puts: txn) else {
+                return respond(to: call, withKeys: txn)
+            }
+            respond(to: call, encoded: message)
+        default: fatalError("response type does not match the request type")
+        }
+    }
+
+    /// A response that would hold up the member's loop is encoded on another thread.
+    private func respond(
+        to call: UnaryCall,
+        withKeys response: some KeysResponse & SwiftProtobuf.Message
+    ) {
+        guard response.isLarge else { return finish(call, .success(response)) }
         RangeThreads.computingPool.runIfActive(eventLoop: loop.eventLoop) {
             try response.serializedBuffer()
         }.assumeIsolated().whenComplete { result in

@@ -46,9 +46,7 @@ final class ServiceCalls {
             do {
                 request = try Request(clientRequest: call.request)
             } catch {
-                // Uses grpc-go's message prefix.
-                let text = "grpc: error unmarshalling request: \(error)"
-                return call.fail(GRPCStatus(.internalError, text))
+                return call.fail(Self.status(malformed: error))
             }
             guard self.auth.isEnabled else {
                 body(request, call, { result in self.finish(call, result) })
@@ -57,6 +55,37 @@ final class ServiceCalls {
             self.authorize(call, requirement) { denial in
                 if let denial { return call.fail(self.announcedStatus(denial)) }
                 body(request, call, { result in self.finish(call, result) })
+                self.loop.wake()
+            }
+        }
+    }
+
+    /// A method whose request goes into the log as the client has encoded it. `body` gets the
+    /// request, and its entry or the reason why the caller cannot propose one.
+    func unary(
+        _ kind: KeyRequest.Kind,
+        _ body: @escaping (KeyRequest, Result<LogRequest, EtcdError>, UnaryCall) -> Void
+    ) -> GRPCMethod {
+        .unary { call in
+            self.authorize(call, .nothing) { denial in
+                if let denial { return self.fail(call, denial) }
+                let bytes = call.request
+                let identity = Result { () throws(EtcdError) in try self.auth.identify(call) }
+                let entry: LogRequest
+                do {
+                    entry = try LogRequest(
+                        kind,
+                        clientRequest: bytes.readableBytesUInt8Span,
+                        id: self.member.nextRequestID(),
+                        identity: (try? identity.get()) ?? .anonymous
+                    )
+                } catch {
+                    return call.fail(Self.status(malformed: error))
+                }
+                guard case .keys(let request) = entry.content else {
+                    fatalError("the entry of a request about keys holds another")
+                }
+                body(request, identity.map { _ in entry }, call)
                 self.loop.wake()
             }
         }
@@ -101,11 +130,23 @@ final class ServiceCalls {
         }
     }
 
+    /// Proposes a put, a deletion or a transaction, and responds.
+    func propose(_ entry: LogRequest, for call: UnaryCall) {
+        member.propose(entry, author: author(of: call)) { result in
+            switch result {
+            case .success(let applied): self.respond(to: call, with: applied)
+            case .failure(let error): self.fail(call, error)
+            }
+        }
+    }
+
+    func fail(_ call: UnaryCall, _ error: EtcdError) { call.fail(announcedStatus(error)) }
+
     private func author(of call: ServerCall) -> WriteAuthor {
         .client(user: auth.name(of: call), address: call.remoteText)
     }
 
-    private func finish(
+    func finish(
         _ call: UnaryCall,
         _ result: Result<some SwiftProtobuf.Message, EtcdError>
     ) {
@@ -116,7 +157,7 @@ final class ServiceCalls {
             } catch {
                 call.fail(GRPCStatus(.internalError, "grpc: error marshalling response: \(error)"))
             }
-        case .failure(let error): call.fail(announcedStatus(error))
+        case .failure(let error): fail(call, error)
         }
     }
 
@@ -128,6 +169,11 @@ final class ServiceCalls {
 
     static func status(_ error: EtcdError) -> GRPCStatus {
         GRPCStatus(code: GRPCCode(rawValue: error.code) ?? .unknown, message: error.message)
+    }
+
+    /// With grpc-go's words.
+    static func status(malformed error: any Error) -> GRPCStatus {
+        GRPCStatus(.internalError, "grpc: error unmarshalling request: \(error)")
     }
 
     // MARK: Headers

@@ -23,6 +23,29 @@ final class TxnEncoder {
         head.writeField(2, varint: succeeded ? 1 : 0)
     }
 
+    /// Nil unless all responses are those of puts, without previous values.
+    static func encode(puts response: TxnResponse) -> ByteBuffer? {
+        let capacity = ByteBuffer.responseOverhead * 2 + 16 * response.responses.count
+        var message = ByteBufferAllocator().buffer(capacity: capacity)
+        message.writeHeader(response.header)
+        message.writeField(2, varint: response.succeeded ? 1 : 0)
+        // All puts of a transaction have the same revision, and so the same response.
+        var put = ByteBuffer()
+        for operation in response.responses {
+            guard case .responsePut(let result) = operation.response, !result.hasPrevKv else {
+                return nil
+            }
+            if put.readableBytes == 0 {
+                let size = fieldSize(length: fieldSize(varint: UInt64(result.header.revision)))
+                put.writeField(3, length: fieldSize(length: size))
+                put.writeField(2, length: size)
+                put.writeHeader(result.header)
+            }
+            message.writeImmutableBuffer(put)
+        }
+        return message
+    }
+
     /// Nil when the message is complete.
     var nextRange: RangeRequest? { unread.first }
 

@@ -1,46 +1,45 @@
-internal import EtcdProto
-internal import FoundationEssentials
-
 /// The keys that a list of operations puts and deletes, nested transactions included.
 ///
 /// A transaction may put a key once, and not together with deleting it, except that a nested
 /// transaction's two branches may share keys. The order of operations does not count within a
 /// level; among nested transactions, only deletions before a put do, as in etcd.
 struct TouchedKeys {
-    private(set) var puts: [[UInt8]] = []
-    private var putSet: Set<[UInt8]> = []
-    private(set) var deletions = IntervalSet()
+    private struct Key: Hashable {
+        let bytes: ArraySlice<UInt8>
 
-    init(_ operations: [RequestOp]) throws(EtcdError) {
-        let own = operations.compactMap { operation -> Interval? in
-            guard case .requestDeleteRange(let request) = operation.request else { return nil }
-            return Interval(request)
-        }
-        deletions.formUnion(IntervalSet(own))
-        for operation in operations {
-            guard case .requestTxn(let request) = operation.request else { continue }
-            let onSuccess = try TouchedKeys(request.success)
-            let onFailure = try TouchedKeys(request.failure)
-            for key in onSuccess.puts { try add(key) }
-            for key in onFailure.puts {
-                if onSuccess.putSet.contains(key) {
-                    guard !deletions.contains(key) else { throw .duplicateKey }
-                } else {
-                    try add(key)
-                }
-            }
-            deletions.formUnion(onSuccess.deletions)
-            deletions.formUnion(onFailure.deletions)
-        }
-        for operation in operations {
-            guard case .requestPut(let request) = operation.request else { continue }
-            try add(Array(request.key))
+        /// All bytes at once: a slice would add them one by one.
+        func hash(into hasher: inout Hasher) {
+            unsafe bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
         }
     }
 
-    private mutating func add(_ key: [UInt8]) throws(EtcdError) {
-        guard !deletions.contains(key), putSet.insert(key).inserted else { throw .duplicateKey }
-        puts.append(key)
+    private var puts: Set<Key> = []
+    private var deletions = IntervalSet()
+
+    static func check(_ operations: [KeyRequest]) throws(EtcdError) {
+        let isNested = if case .txn = operations.first { true } else { false }
+        if operations.count > 1 || isNested { _ = try TouchedKeys(operations) }
+    }
+
+    private init(_ operations: [KeyRequest]) throws(EtcdError) {
+        var own: [Interval] = []
+        for case .delete(let deletion) in operations {
+            if let interval = Interval(deletion) { own.append(interval) }
+        }
+        deletions.formUnion(IntervalSet(own))
+        puts.reserveCapacity(operations.count)
+        for case .txn(let txn) in operations {
+            let onSuccess = try TouchedKeys(txn.success)
+            let onFailure = try TouchedKeys(txn.failure)
+            for key in onSuccess.puts.union(onFailure.puts) { try add(key) }
+            deletions.formUnion(onSuccess.deletions)
+            deletions.formUnion(onFailure.deletions)
+        }
+        for case .put(let put) in operations { try add(Key(bytes: put.key)) }
+    }
+
+    private mutating func add(_ key: Key) throws(EtcdError) {
+        guard !deletions.contains(key.bytes), puts.insert(key).inserted else { throw .duplicateKey }
     }
 }
 
@@ -51,7 +50,7 @@ struct Interval {
 
     /// Nil for an empty range. An open-ended range (`range_end` is one zero byte) is taken
     /// literally and is therefore empty: etcd allows it together with puts.
-    init?(_ request: DeleteRangeRequest) {
+    init?(_ request: KeyRequest.Deletion) {
         from = Array(request.key)
         to = request.rangeEnd.isEmpty ? from + [0] : Array(request.rangeEnd)
         guard from.precedes(to) else { return nil }
@@ -71,9 +70,9 @@ struct IntervalSet {
         join(intervals.sorted { $0.from.precedes($1.from) })
     }
 
-    func contains(_ key: [UInt8]) -> Bool {
-        let next = intervals.partitionPoint { !key.precedes($0.from) }
-        return next > 0 && key.precedes(intervals[next - 1].to)
+    func contains(_ key: ArraySlice<UInt8>) -> Bool {
+        let next = intervals.partitionPoint { !key.precedes($0.from[...]) }
+        return next > 0 && key.precedes(intervals[next - 1].to[...])
     }
 
     mutating func formUnion(_ other: IntervalSet) {
