@@ -1,18 +1,18 @@
 internal import Encoding
 
 /// The fields of an encoded `mvccpb.KeyValue`. Key and value are ranges within its bytes.
-struct RecordFields: Hashable, Sendable {
-    var key: Range<Int> = 0..<0
-    var createRevision: Int64 = 0
-    var modRevision: Int64 = 0
-    var version: Int64 = 0
-    var value: Range<Int> = 0..<0
-    var lease: Int64 = 0
+package struct RecordFields: Hashable, Sendable {
+    package var key: Range<Int> = 0..<0
+    package var createRevision: Int64 = 0
+    package var modRevision: Int64 = 0
+    package var version: Int64 = 0
+    package var value: Range<Int> = 0..<0
+    package var lease: Int64 = 0
 
     init() {}
 
     /// Reads the message; nil when the bytes are not one. Unknown fields are skipped.
-    init?(_ bytes: Span<UInt8>) {
+    package init?(_ bytes: Span<UInt8>) {
         var reader = FieldScanner(bytes, 0..<bytes.count)
         while !reader.isAtEnd {
             guard let tag = reader.varint(bytes) else { return nil }

@@ -8,6 +8,12 @@ enum GatewayJSON {
     /// Bounds the time that one body of tiny requests takes on the event loop.
     private static let maxRequests = 10_000
 
+    static let options: JSONEncodingOptions = {
+        var options = JSONEncodingOptions()
+        options.preserveProtoFieldNames = true
+        return options
+    }()
+
     /// The encoded requests of a body. An empty body is an empty request, or none on a stream.
     static func requests(
         in body: ByteBuffer,
@@ -40,8 +46,10 @@ enum GatewayJSON {
     static func response(_ message: ByteBuffer, for route: GatewayRoute) -> Result<
         [UInt8], GRPCStatus
     > {
-        var options = JSONEncodingOptions()
-        options.preserveProtoFieldNames = true
+        if route.response == RangeResponse.self {
+            if let json = RangeJSON.encode(message) { return .success(json) }
+            return .failure(GRPCStatus(.internalError, "cannot encode a malformed range response"))
+        }
         do {
             let bytes = [UInt8](buffer: message)
             let decoded = try route.response.init(serializedBytes: bytes, options: .clientRequest)
