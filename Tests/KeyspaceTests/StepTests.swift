@@ -38,7 +38,7 @@ import Testing
             $0.countOnly = random.chance(0.1)
             $0.keysOnly = random.chance(0.1)
             $0.sortOrder = random.pick([.none, .ascend, .descend])
-            $0.sortTarget = random.pick([.key, .mod, .value])
+            $0.sortTarget = random.pick([.key, .mod, .create, .version, .value])
         }
     }
 

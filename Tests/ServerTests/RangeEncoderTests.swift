@@ -83,7 +83,7 @@ import Testing
         request.keysOnly = random.chance(0.4)
         request.countOnly = random.chance(0.1)
         request.sortOrder = random.pick([.none, .none, .ascend, .descend])
-        request.sortTarget = random.pick([.key, .key, .key, .mod, .value])
+        request.sortTarget = random.pick([.key, .key, .key, .key, .mod, .create, .version, .value])
         if random.chance(0.1) { request.minModRevision = 40 }
         return request
     }

@@ -54,9 +54,12 @@ extension Keyspace {
         guard let version = try findVersion(for: request, current: current) else {
             return RangeRows(revision: current, count: 0)
         }
-        var rows = RangeRows(revision: current, count: 1)
-        rows.take([record(version)], for: request)
-        return rows
+        let (found, filter) = (record(version), RevisionFilter(request))
+        guard filter.admits(modRevision: found.modRevision),
+            filter.admits(createRevision: found.createRevision)
+        else { return RangeRows(revision: current, count: 1) }
+        let records = [request.keysOnly ? found.withoutValue : found]
+        return RangeRows(revision: current, count: 1, records: records)
     }
 
     /// The uncompacted changes of a key since `revision`; only the last change of each revision.

@@ -1,58 +1,65 @@
 internal import EtcdProto
 
-/// Reads the records of the versions that a `RangeWalk` has found, and filters and sorts them. The
-/// keyspace's owner starts on them, and may leave the rest to another thread.
+/// Reads the records of the versions that a `RangeWalk` has found: first those that a sort or
+/// filter needs, then those of the response. The keyspace's owner starts on them, and may leave the
+/// rest to another thread.
 package struct RangeRecords: Sendable {
     /// The keyspace's revision at the start of the walk, regardless of the revision being read.
     package let current: Int64
     /// The number of keys in the range, ignoring the limit and filters.
     package let count: Int
-    /// Whether the limit left records out; final once all are read.
-    package private(set) var hasMore: Bool
-    private let request: RangeRequest
     private let revision: Int64
-    private let isInKeyOrder: Bool
+    private let limit: Int
+    private let omitsValues: Bool
+    private let scanHasMore: Bool
+    /// The next versions of the response. Without a selection, they are all that remain.
     private var unread: ArraySlice<Revision>
     private let indexed: IndexedRecords?
-    /// Records that are yet to be sorted.
-    private var held: RecordSelection
-    private let mostHeldBytes: Int
-    /// Not zero once more records would have to be held than the keyspace allows. The read then
-    /// ends without passing any.
+    private var selection: RecordSelection?
+    private var mostHeldBytes: Int
+    /// Not zero once more values would have to be held than the keyspace allows. The read then
+    /// ends without passing any record.
     package private(set) var abandonedBytes = 0
     private var pending: PendingWrites?
 
-    init(_ request: RangeRequest, _ scan: RangeScan, mostHeldBytes: Int) {
+    /// Takes the scan's selection, which would be copied at its first change if both had it.
+    init(_ request: RangeRequest, _ scan: inout RangeScan, mostHeldBytes: Int) {
         self.mostHeldBytes = mostHeldBytes
-        held = RecordSelection(request)
-        self.request = request
         current = scan.current
         revision = scan.revision
         count = scan.count
-        isInKeyOrder = request.isAnsweredInKeyOrder
-        hasMore = isInKeyOrder && scan.hasMore
+        limit = request.limit > 0 ? Int(request.limit) : .max
+        omitsValues = request.keysOnly
+        scanHasMore = scan.hasMore && request.isAnsweredInScanOrder
         unread = scan.versions[...]
-        // One more than the limit shows that there are more.
-        if request.isAnsweredInReverse, request.limit > 0, unread.count > request.limit {
-            unread = unread.suffix(Int(request.limit) + 1)
-        }
         indexed = scan.indexed
+        selection = scan.takeSelection()
     }
+
+    /// Whether the limit left records out; final once all are read.
+    package var hasMore: Bool { selection?.hasMore ?? scanHasMore }
 
     /// An upper bound on the records in the response, before any is read.
-    package var expectedRecords: Int {
-        request.limit > 0 ? min(unread.count, Int(request.limit)) : unread.count
+    package var expectedRecords: Int { min(unreadRecords, limit) }
+
+    /// About how many records are still to be read.
+    package var unreadRecords: Int { unread.count + (selection?.count ?? 0) }
+
+    /// The next versions that `read` needs, after it has stopped.
+    var upcoming: [Revision] {
+        let count = Keyspace.prefetchedPerRange
+        return unread.isEmpty ? selection?.firstUnranked(count) ?? [] : Array(unread.prefix(count))
     }
 
-    /// How many records are still to be read.
-    package var unreadRecords: Int { unread.count }
-
-    var upcoming: ArraySlice<Revision> { unread.prefix(Keyspace.prefetchedPerRange) }
-
+    /// Reads everything at once, whatever memory that takes.
     package func rows(_ keyspace: Keyspace) -> RangeRows {
-        var rows = RangeRows(revision: current, count: count, more: hasMore)
-        rows.take(unread.map(keyspace.record), for: request)
-        return rows
+        var rest = self
+        rest.mostHeldBytes = .max
+        var records: [Record] = []
+        _ = rest.read(keyspace, bytes: .max, pauses: false) {
+            records.append(Record(joining: $0, $1))
+        }
+        return RangeRows(revision: current, count: count, more: rest.hasMore, records: records)
     }
 
     /// Reads about `bytes` of records, and passes them as the response holds them. Returns whether
@@ -64,21 +71,19 @@ package struct RangeRecords: Sendable {
         _ body: RecordParts
     ) -> Bool {
         var bytesLeft = bytes
-        while bytesLeft > 0, let version = unread.first {
-            if let size = indexed?.pass(unread.startIndex, to: body) {
-                unread.removeFirst()
+        while let version = nextVersion() {
+            guard bytesLeft > 0 else { return false }
+            if let size = passIndexed(to: body) {
                 bytesLeft -= size
                 continue
             }
-            if pauses, keyspace.isCold(version) { break }
-            unread.removeFirst()
+            if pauses, keyspace.isCold(version) { return false }
             keyspace.withRecord(version) { record, fields in
                 bytesLeft -= record.count
                 take(record, fields, body)
             }
         }
-        if unread.isEmpty { passHeld(body) }
-        return unread.isEmpty
+        return true
     }
 
     /// Prepares for `readRest`, whose view must be opened before another entry is applied. Returns
@@ -95,33 +100,33 @@ package struct RangeRecords: Sendable {
         _ body: RecordParts
     ) throws(BackendError) {
         guard let pending else { fatalError("the range was not detached from its keyspace") }
-        while let version = unread.popFirst() {
-            if indexed?.pass(unread.startIndex - 1, to: body) != nil { continue }
+        while let version = nextVersion() {
+            if passIndexed(to: body) != nil { continue }
             try pending.withRecord(version, orFrom: view) { take($0, $1, body) }
         }
         self.pending = nil
-        passHeld(body)
+    }
+
+    /// The version that `take` or `passIndexed` consumes next; nil at the end.
+    private mutating func nextVersion() -> Revision? {
+        if let version = unread.first ?? selection?.nextUnranked { return version }
+        unread = selection?.takeFirst(Keyspace.prefetchedPerRange)[...] ?? []
+        return unread.first
+    }
+
+    /// Passes the next record if the index had all of it, and returns its size.
+    private mutating func passIndexed(to body: RecordParts) -> Int? {
+        guard let size = indexed?.pass(unread.startIndex, to: body) else { return nil }
+        unread.removeFirst()
+        return size
     }
 
     private mutating func take(_ record: Span<UInt8>, _ fields: RecordFields, _ body: RecordParts) {
-        if isInKeyOrder {
-            fields.split(record, omittingValue: request.keysOnly, body)
-        } else {
-            held.add(Record(copying: record, fields))
-            guard held.heldBytes > mostHeldBytes else { return }
-            (abandonedBytes, unread) = (held.heldBytes, [])
-            held = RecordSelection(request)
+        if unread.popFirst() != nil {
+            return fields.split(record, omittingValue: omitsValues, body)
         }
-    }
-
-    private mutating func passHeld(_ body: RecordParts) {
-        guard !isInKeyOrder else { return }
-        let records = held.finish()
-        hasMore = held.hasMore
-        let nothing: [UInt8] = []
-        for record in records {
-            let stored = record.bytes
-            body(stored.span, nothing.span)
-        }
+        selection?.rankNext(record, fields)
+        guard let held = selection?.heldBytes, held > mostHeldBytes else { return }
+        (abandonedBytes, selection) = (held, nil)
     }
 }

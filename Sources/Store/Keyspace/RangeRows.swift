@@ -6,13 +6,14 @@ package struct RangeRows: Sendable {
     package let revision: Int64
     /// The number of keys in the range, ignoring the limit and filters.
     package let count: Int64
-    package private(set) var more: Bool
-    package private(set) var records: [Record] = []
+    package let more: Bool
+    package let records: [Record]
 
-    init(revision: Int64, count: Int, more: Bool = false) {
-        self.more = more
+    init(revision: Int64, count: Int, more: Bool = false, records: [Record] = []) {
         self.revision = revision
         self.count = Int64(count)
+        self.more = more
+        self.records = records
     }
 
     package var response: RangeResponse {
@@ -22,14 +23,6 @@ package struct RangeRows: Sendable {
         response.more = more
         response.count = count
         return response
-    }
-
-    /// Applies filters, sorting, limit and `keys_only` to records found in key order.
-    mutating func take(_ found: [Record], for request: RangeRequest) {
-        var selection = RecordSelection(request)
-        for record in found { selection.add(record) }
-        records = selection.finish()
-        more = more || selection.hasMore
     }
 }
 
@@ -45,20 +38,19 @@ extension RangeRequest {
             || minCreateRevision != 0 || maxCreateRevision != 0
     }
 
-    /// How many keys to fetch, in key order: one more than the limit, to detect further keys, or
-    /// all of them if filtering or sorting comes first. As in etcd, a sort target without an order
-    /// sorts only the fetched keys.
+    /// Whether the range is scanned from its last key.
+    var isScannedInReverse: Bool { sortTarget == .key && sortOrder == .descend }
+
+    /// Whether the response is the first records of the scan, neither filtered nor reordered.
+    var isAnsweredInScanOrder: Bool {
+        isAnsweredInKeyOrder || (isScannedInReverse && !filtersRevisions)
+    }
+
+    /// How many keys the scan takes: all of them if filtering or sorting precedes the limit. As in
+    /// etcd, a sort target without an order sorts only the first keys, one more than the limit.
     var fetchLimit: Int {
-        guard limit > 0, limit < Int64.max, sortOrder == .none || sortsByKeyAscending,
-            !filtersRevisions
-        else { return .max }
-        return Int(limit) + 1
+        guard !countOnly else { return 0 }
+        guard limit > 0, limit < Int64.max, !filtersRevisions else { return .max }
+        return isAnsweredInScanOrder ? Int(limit) : sortOrder == .none ? Int(limit) + 1 : .max
     }
-
-    /// Whether the response is the last records of the range, unfiltered.
-    var isAnsweredInReverse: Bool {
-        sortTarget == .key && sortOrder == .descend && !filtersRevisions
-    }
-
-    private var sortsByKeyAscending: Bool { sortTarget == .key && sortOrder == .ascend }
 }

@@ -1,8 +1,8 @@
 internal import EtcdProto
 internal import FoundationEssentials
 
-/// Collects the versions of a range in key order, in bounded steps, and counts its keys. All steps
-/// see the revision of the first; entries may be applied between them.
+/// Collects the versions of a range in key order or its reverse, in bounded steps, and counts its
+/// keys. All steps see the revision of the first; entries may be applied between them.
 struct RangeScan {
     /// The keyspace's revision at the start, regardless of the revision being read.
     let current: Int64
@@ -10,7 +10,10 @@ struct RangeScan {
     private(set) var versions: [Revision] = []
     /// Nil unless the response has the versions in this order, without values.
     private(set) var indexed: IndexedRecords?
+    /// Gets the versions instead, if they are to be filtered or sorted.
+    private var selection: RecordSelection?
     private let range: KeyRange
+    private let isReversed: Bool
     private let limit: Int64
     /// The most versions to collect; further keys are only counted.
     private let wanted: Int
@@ -29,11 +32,15 @@ struct RangeScan {
         self.current = current
         self.revision = revision
         self.range = range
-        let isLimited = request.isAnsweredInKeyOrder && request.limit > 0
-        wanted = request.countOnly ? 0 : isLimited ? Int(request.limit) : request.fetchLimit
+        isReversed = request.isScannedInReverse
+        wanted = request.fetchLimit
         limit = request.countOnly ? 0 : request.limit
         rest = range
-        if request.keysOnly, request.isAnsweredInKeyOrder { indexed = IndexedRecords() }
+        if !request.isAnsweredInScanOrder {
+            selection = RecordSelection(request)
+        } else if request.keysOnly {
+            indexed = IndexedRecords()
+        }
         // The index counts what an unfinished entry has changed, which only that entry may see.
         if revision == current, current > keyspace.revision || !keyspace.hasPartialWrites {
             known = keyspace.index.liveCount(range)
@@ -67,14 +74,15 @@ struct RangeScan {
             guard next == nil else { return false }
         }
         if let unvisited = rest, !isComplete {
-            if versions.isEmpty, let known { versions.reserveCapacity(min(known, wanted)) }
-            let next = keyspace.index.consume(unvisited) { page, position in
+            if counted == 0, let known { reserveCapacity(min(known, wanted)) }
+            let next = keyspace.index.consume(unvisited, isReversed: isReversed) { page, position in
                 guard keysLeft > 0, !isComplete else { return false }
                 keysLeft -= 1
                 let history = page.histories[position]
                 guard let version = history.revision(at: revision) else { return true }
                 counted += 1
                 guard counted <= wanted else { return true }
+                if selection?.add(version, of: history) != nil { return true }
                 versions.append(version)
                 indexed?.add(version, of: history, at: position, in: page)
                 return true
@@ -89,6 +97,12 @@ struct RangeScan {
         return true
     }
 
+    mutating func takeSelection() -> RecordSelection? { selection.take() }
+
+    private mutating func reserveCapacity(_ count: Int) {
+        if selection?.reserveCapacity(count) == nil { versions.reserveCapacity(count) }
+    }
+
     /// Whether the remaining keys are needed neither for their records nor for the count.
     private var isComplete: Bool {
         guard let known else { return false }
@@ -97,17 +111,31 @@ struct RangeScan {
 }
 
 extension KeyIndex {
-    /// Offers the entries of a range in key order until `body` declines one.
+    /// Offers the entries of a range in key order, or its reverse, until `body` declines one.
     ///
-    /// - Returns: The range from the declined key on; nil if none was declined.
-    func consume(_ range: KeyRange, _ body: (IndexPage, _ position: Int) -> Bool) -> KeyRange? {
+    /// - Returns: The range of the declined key and those not offered; nil if none was declined.
+    func consume(
+        _ range: KeyRange,
+        isReversed: Bool = false,
+        _ body: (IndexPage, _ position: Int) -> Bool
+    ) -> KeyRange? {
         var rest: KeyRange?
-        visit(range) { page, positions in
-            for position in positions where !body(page, position) {
-                rest = KeyRange(from: Array(page.keys[position]), end: range.end)
-                return false
+        if isReversed {
+            visitInReverse(range) { page, positions in
+                for position in positions.reversed() where !body(page, position) {
+                    rest = KeyRange(from: range.from, end: .below(Array(page.keys[position]) + [0]))
+                    return false
+                }
+                return true
             }
-            return true
+        } else {
+            visit(range) { page, positions in
+                for position in positions where !body(page, position) {
+                    rest = KeyRange(from: Array(page.keys[position]), end: range.end)
+                    return false
+                }
+                return true
+            }
         }
         return rest
     }

@@ -30,6 +30,6 @@ package struct RangeWalk {
             scan = try RangeScan(request, keyspace, current: keyspace.revision)
         }
         guard try scan.step(keyspace, keys: keys) else { return nil }
-        return RangeRecords(request, scan, mostHeldBytes: keyspace.mostHeldBytes)
+        return RangeRecords(request, &scan, mostHeldBytes: keyspace.mostHeldBytes)
     }
 }

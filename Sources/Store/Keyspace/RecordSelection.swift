@@ -1,80 +1,125 @@
 internal import EtcdProto
 
-/// Filters, sorts and limits the records of a range, which arrive in key order. It holds little
-/// more than what the response will have.
+/// Filters, sorts and limits the versions of a range. Equal ones stay in the order of their
+/// arrival, in both directions.
+///
+/// The index has the revisions and the version number of each key's latest record. Only an older
+/// record, or a value to sort by, must be read to be ranked.
 struct RecordSelection: Sendable {
-    private let request: RangeRequest
-    /// In key order.
-    private var held: [Record] = []
+    private struct SortValue: Comparable, Sendable {
+        let bytes: [UInt8]
+        let isDescending: Bool
+
+        static func < (left: SortValue, right: SortValue) -> Bool {
+            left.isDescending ? right.bytes.precedes(left.bytes) : left.bytes.precedes(right.bytes)
+        }
+    }
+
+    private let filter: RevisionFilter
+    private let target: RangeRequest.SortTarget
+    private let isDescending: Bool
+    private let limit: Int
+    /// The target decides which of the two is used.
+    private var byNumber: Ranking<Int64>
+    private var byValue: Ranking<SortValue>
+    private var unranked: ArraySlice<(position: Int, version: Revision)> = []
+    private var arrived = 0
+    /// How many versions have passed the filter.
+    private var admitted = 0
+    /// The size of the values that were copied to sort by them.
     private(set) var heldBytes = 0
-    /// Whether the limit has left records out.
-    private(set) var hasMore = false
 
     init(_ request: RangeRequest) {
-        self.request = request
-    }
-
-    mutating func add(_ record: Record) {
-        guard isWithin(record.modRevision, request.minModRevision, request.maxModRevision),
-            isWithin(record.createRevision, request.minCreateRevision, request.maxCreateRevision)
-        else { return }
-        let kept = request.keysOnly && request.sortTarget != .value ? record.withoutValue : record
-        held.append(kept)
-        heldBytes += kept.bytes.count
-        // Dropping many at once keeps the cost per record logarithmic.
-        guard request.limit > 0, held.count / 2 > request.limit else { return }
-        let best = takeBest().sorted()
-        held = best.map { held[$0] }
-        heldBytes = held.reduce(0) { $0 + $1.bytes.count }
-    }
-
-    /// The records of the response.
-    mutating func finish() -> [Record] {
-        let best = takeBest()
-        let records = best.map { held[$0] }
-        (held, heldBytes) = ([], 0)
-        let hasValues = request.keysOnly && request.sortTarget == .value
-        return hasValues ? records.map(\.withoutValue) : records
-    }
-
-    /// Zero is no bound.
-    private func isWithin(_ revision: Int64, _ least: Int64, _ most: Int64) -> Bool {
-        (most == 0 || revision <= most) && (least == 0 || revision >= least)
-    }
-
-    /// The positions in `held` that the limit allows, in the order of the response.
-    private mutating func takeBest() -> [Int] {
-        guard request.limit > 0, held.count > request.limit else { return order }
-        hasMore = true
-        return Array(order.prefix(Int(request.limit)))
-    }
-
-    private var order: [Int] {
-        let isDescending: Bool
-        switch request.sortOrder {
-        // Targets other than the key default to ascending order.
-        case .none, .ascend: isDescending = false
-        case .descend: isDescending = true
+        filter = RevisionFilter(request)
         // An unknown sort order leaves the records in key order.
-        case .UNRECOGNIZED: return Array(held.indices)
+        if case .UNRECOGNIZED = request.sortOrder {
+            target = .key
+        } else {
+            target = request.sortTarget
         }
-        return switch request.sortTarget {
-        case .version: sorted(isDescending) { $0.version < $1.version }
-        case .create: sorted(isDescending) { $0.createRevision < $1.createRevision }
-        case .mod: sorted(isDescending) { $0.modRevision < $1.modRevision }
-        case .value: sorted(isDescending) { $0.value.precedes($1.value) }
-        case .key where isDescending: Array(held.indices.reversed())
-        case .key, .UNRECOGNIZED: Array(held.indices)
+        isDescending = request.sortOrder == .descend
+        limit = request.limit > 0 ? Int(request.limit) : .max
+        byNumber = Ranking(limit: limit)
+        byValue = Ranking(limit: limit)
+    }
+
+    /// Whether the limit has left versions out; final once all are ranked.
+    var hasMore: Bool { admitted > limit }
+
+    /// The versions that are yet to be ranked or taken.
+    var count: Int { unranked.count + byNumber.count + byValue.count }
+
+    // MARK: Ranking by the index
+
+    mutating func reserveCapacity(_ count: Int) {
+        if case .value = target { return unranked.reserveCapacity(count) }
+        byNumber.reserveCapacity(count)
+    }
+
+    /// Call in key order; for a descending sort by key, in reverse.
+    mutating func add(_ version: Revision, of history: KeyHistory) {
+        arrived += 1
+        guard filter.admits(modRevision: version.main) else { return }
+        guard !needsRecord(isLatest: history.modified.revision == version) else {
+            return unranked.append((arrived, version))
+        }
+        guard filter.admits(createRevision: history.createRevision) else { return }
+        rank(version, at: arrived, created: history.createRevision, number: history.version)
+    }
+
+    private func needsRecord(isLatest: Bool) -> Bool {
+        switch target {
+        case .value: true
+        case .create, .version: !isLatest
+        case .key, .mod, .UNRECOGNIZED: !isLatest && filter.boundsCreation
         }
     }
 
-    /// Equal records stay in key order, in both directions.
-    private func sorted(_ isDescending: Bool, by precedes: (Record, Record) -> Bool) -> [Int] {
-        held.indices.sorted { left, right in
-            let (first, second) = isDescending ? (right, left) : (left, right)
-            if precedes(held[first], held[second]) { return true }
-            if precedes(held[second], held[first]) { return false }
-            return left < right
+    private mutating func rank(_ version: Revision, at position: Int, created: Int64, number: Int64)
+    {
+        let rank: Int64 =
+            switch target {
+            case .create: created
+            case .mod: version.main
+            case .version: number
+            case .key, .value, .UNRECOGNIZED: 0
+            }
+        admitted += 1
+        byNumber.add(.init(rank: isDescending ? ~rank : rank, position: position, version: version))
+    }
+
+    // MARK: Ranking by records
+
+    /// The version whose record `rankNext` needs; nil once all are ranked.
+    var nextUnranked: Revision? { unranked.first?.version }
+
+    func firstUnranked(_ count: Int) -> [Revision] { unranked.prefix(count).map(\.version) }
+
+    mutating func rankNext(_ record: Span<UInt8>, _ fields: RecordFields) {
+        let (position, version) = unranked.removeFirst()
+        guard filter.admits(createRevision: fields.createRevision) else { return }
+        guard case .value = target else {
+            let created = fields.createRevision
+            return rank(version, at: position, created: created, number: fields.version)
         }
+        admitted += 1
+        let value = record.extracting(fields.value)
+        // Only a value that makes the cut is copied. An equal one does not, as it has come later.
+        if let last = byValue.cutoff?.rank.bytes {
+            guard isDescending ? last.span.precedes(value) : value.precedes(last.span) else {
+                return
+            }
+        }
+        let rank = SortValue(bytes: [UInt8](copying: value), isDescending: isDescending)
+        let dropped = byValue.add(.init(rank: rank, position: position, version: version))
+        heldBytes += value.count - (dropped?.rank.bytes.count ?? 0)
+    }
+
+    // MARK: The result
+
+    /// Removes the next versions of the response, up to `count`. All must have been ranked.
+    mutating func takeFirst(_ count: Int) -> [Revision] {
+        if case .value = target { return byValue.takeFirst(count) }
+        return byNumber.takeFirst(count)
     }
 }

@@ -169,9 +169,7 @@ private final class TxnRange {
         let pauses = transaction.mayPause
         var size = 0
         let isFinished = records?.read(keyspace, bytes: bytes, pauses: pauses) { first, second in
-            guard let record = Record([UInt8](copying: first) + [UInt8](copying: second)) else {
-                fatalError("cannot decode a record of a range")
-            }
+            let record = Record(joining: first, second)
             response.kvs.append(record.keyValue)
             work -= 1 + record.bytes.count / bytesPerKeyOfWork
             size += record.bytes.count

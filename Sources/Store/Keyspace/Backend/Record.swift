@@ -22,6 +22,14 @@ package struct Record: Sendable, Hashable {
         self.fields = fields
     }
 
+    /// From the `RecordParts` of a valid record.
+    init(joining first: Span<UInt8>, _ second: Span<UInt8>) {
+        guard let record = Record([UInt8](copying: first) + [UInt8](copying: second)) else {
+            fatalError("cannot decode a record of a range")
+        }
+        self = record
+    }
+
     /// The key of an encoded record, without copying its value; nil if the record is invalid.
     package static func key(in bytes: Span<UInt8>) -> [UInt8]? {
         guard let fields = RecordFields(bytes) else { return nil }

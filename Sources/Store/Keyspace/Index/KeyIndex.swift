@@ -278,6 +278,32 @@ package struct KeyIndex {
         }
     }
 
+    /// Like `visit`, from the last leaf of the range to the first.
+    func visitInReverse(_ range: KeyRange, _ body: (IndexPage, Range<Int>) -> Bool) {
+        switch range.end {
+        case .single: visit(range, body)
+        case .unbounded: _ = KeyIndex.visitInReverse(root, from: range.from, below: nil, body)
+        case .below(let end): _ = KeyIndex.visitInReverse(root, from: range.from, below: end, body)
+        }
+    }
+
+    private static func visitInReverse(
+        _ page: IndexPage,
+        from start: [UInt8],
+        below end: [UInt8]?,
+        _ body: (IndexPage, Range<Int>) -> Bool
+    ) -> Bool {
+        guard page.isLeaf else {
+            let last = end.map { page.child(of: $0.span) } ?? page.children.count - 1
+            return (0...last).reversed().allSatisfy {
+                visitInReverse(page.children[$0], from: start, below: $0 == last ? end : nil, body)
+            }
+        }
+        let first = page.keys.search(start.span).position
+        let last = end.map { page.keys.search($0.span).position } ?? page.count
+        return body(page, first..<max(first, last)) && first == 0
+    }
+
     // MARK: Compaction
 
     /// Removes the revisions made obsolete by a compaction at `revision`, from key `start` on,

@@ -87,7 +87,7 @@ final class RangeReadCall {
             }
             walk = nil
             let encoder = RangeEncoder(
-                records,
+                consume records,
                 header: transaction?.rangeHeader ?? calls.bareHeader,
                 mostBytes: calls.largeResponses.budget.largest / expansion - 2
                     * (transaction?.size ?? 0)
