@@ -2,8 +2,8 @@ package import EtcdProto
 package import Keyspace
 package import NIOCore
 
-/// Encodes a `RangeResponse`. Stored records are encoded `KeyValue` messages, so unless they are
-/// filtered or sorted, they are copied straight from the backend into the response.
+/// Encodes a `RangeResponse`. Stored records are encoded `KeyValue` messages, so they are copied
+/// straight from the backend into the response.
 ///
 /// It is a class so that handing it to another thread does not copy the growing response.
 package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
@@ -40,7 +40,7 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     var size: Int { message.bytes.readableBytes }
 
     /// The size of the whole response, judging by the records encoded so far. Before the first, as
-    /// in a sorted range, each counts as a typical object of Kubernetes.
+    /// in a range sorted by value, each counts as a typical object of Kubernetes.
     var estimatedSize: Int {
         expectedRecords * (message.recordCount > 0 ? size / message.recordCount : 4 << 10)
     }
@@ -126,13 +126,17 @@ private struct RangeMessage {
             let estimate = (length + Self.recordOverhead) * expectedRecords
             begin(reserving: min(estimate, Self.mostEstimatedBytes))
         }
+        let capacity = bytes.capacity
         bytes.writeField(2, first, second)
+        if bytes.capacity != capacity { bytes.preferHugePages() }
         recordCount += 1
     }
 
     /// Pages that are never written take no memory.
     mutating func reserve(_ size: Int) {
-        if bytes.writerIndex > 0 { bytes.reserveCapacity(min(size, mostBytes)) }
+        guard bytes.writerIndex > 0 else { return }
+        bytes.reserveCapacity(min(size, mostBytes))
+        bytes.preferHugePages()
     }
 
     mutating func finish(count: Int64, hasMore: Bool) {
