@@ -67,6 +67,26 @@ import Testing
         #expect(desk.names == ["a"] && !desk.catalog.isSettling)
     }
 
+    @Test func `the next scan is due when the first of the changed files can be accepted`() {
+        var desk = Desk()
+        let start = desk.now
+        let first = ["/s/b.yaml": Self.text(["b"])]
+        let both = ["/s/a.yaml": Self.text(["a"]), "/s/b.yaml": Self.text(["b"])]
+        desk.look(first, age: .milliseconds(100))
+        #expect(desk.catalog.settlesAt == start + .milliseconds(400))
+        desk.now += .milliseconds(200)
+        desk.look(both)
+        #expect(desk.catalog.settlesAt == start + .milliseconds(400))
+        desk.now += .milliseconds(200)
+        desk.look(both)
+        #expect(desk.names == ["b"])
+        #expect(desk.catalog.settlesAt == start + .milliseconds(700))
+        desk.now += .milliseconds(300)
+        desk.look(both)
+        #expect(desk.names == ["a", "b"])
+        #expect(desk.catalog.settlesAt == nil)
+    }
+
     @Test func `a spec file modified a minute ago is accepted on its second read, without a delay`()
     {
         var desk = Desk()

@@ -63,13 +63,15 @@ package struct SpecCatalog: Sendable {
     package private(set) var notes: [String] = []
     /// The files that are not accepted: unreadable, invalid, or in conflict with another file.
     package private(set) var rejections: [SpecRejection] = []
-    /// True while some file has changed too recently to be accepted, and should be scanned again
-    /// soon.
-    package private(set) var isSettling = false
+    /// When a scan can accept the next of the files that have changed too recently; nil if there
+    /// is none.
+    package private(set) var settlesAt: Duration?
     /// True until a scan has found all files stable.
     private var isLoading = true
 
     package init() {}
+
+    package var isSettling: Bool { settlesAt != nil }
 
     package var clusters: [AcceptedSpec] {
         declared.keys.sorted().compactMap { declared[$0] }
@@ -196,7 +198,7 @@ package struct SpecCatalog: Sendable {
         notes = skipped
         closed = []
         rejections = []
-        isSettling = false
+        settlesAt = nil
         for path in Set(candidates.keys).union(files.keys).sorted() where readings[path] == nil {
             if isInUnreadableLocation(path) { continue }
             candidates[path] = nil
@@ -236,18 +238,21 @@ package struct SpecCatalog: Sendable {
             // second scan must find the same content.
             let since = max(.zero, now - max(.zero, min(age, SpecCatalog.settling)))
             candidates[path] = Candidate(bytes: bytes, since: since)
-            isSettling = true
-            return
+            return noteUnsettled(since: since)
         }
         guard now - candidate.since >= SpecCatalog.settling else {
-            isSettling = true
-            return
+            return noteUnsettled(since: candidate.since)
         }
         candidates[path] = nil
         texts[path] = bytes
         let file = SpecFile(path: path, bytes: bytes)
         files[path] = file
         if file.errors.isEmpty, !bytes.isEmpty { accept(file.users, in: path) }
+    }
+
+    private mutating func noteUnsettled(since: Duration) {
+        let due = since + SpecCatalog.settling
+        settlesAt = min(settlesAt ?? due, due)
     }
 
     /// Works out which file declares each cluster, and collects the problems.

@@ -48,7 +48,7 @@ package final class SpecWatcher: Sendable {
     package func run() async {
         while !Task.isCancelled {
             let wait = look()
-            await watch.bell.wait(atMost: wait)
+            await watch.bell.wait(atMost: max(.zero, wait - SpecWatcher.pause))
             // Limits the scan rate for a busy directory, such as /tmp. Cancellation only ends the
             // pause early.
             try? await Task.sleep(for: SpecWatcher.pause)
@@ -95,13 +95,13 @@ package final class SpecWatcher: Sendable {
             }
         }
         let now = monotonicNow()
-        let (hasChanged, isSettling) = catalog.withLock { catalog in
+        let (hasChanged, settlesAt) = catalog.withLock { catalog in
             let before = catalog.declarations
             catalog.look(readings, in: folders, unreadable: unreadable, skipped: skipped, at: now)
-            return (before != catalog.declarations, catalog.isSettling)
+            return (before != catalog.declarations, catalog.settlesAt)
         }
         if hasChanged { changed.yield() }
-        return isSettling ? .milliseconds(100) : SpecWatcher.interval
+        return settlesAt.map { max(.zero, $0 - now) } ?? SpecWatcher.interval
     }
 
     /// Throws `.notFound` if a directory has disappeared, which says nothing about its files. A
