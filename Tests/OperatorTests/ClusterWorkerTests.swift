@@ -124,6 +124,24 @@ final class Workshop: Sendable {
 }
 
 @Suite struct ClusterWorkerTests {
+    @Test func `the allocation of a cluster triggers the next reconcile`() async throws {
+        let stage = try WorkerStage()
+        stage.declare("replicas: 3")
+        #expect(!stage.worker.isTriggered)
+        await stage.pass()
+        #expect(try stage.cluster.record()?.members.count == 3)
+        #expect(stage.worker.isTriggered)
+    }
+
+    @Test func `a reconcile of a healthy cluster triggers no other`() async throws {
+        let earlier = try WorkerStage()
+        try await earlier.bringUp()
+        let stage = try WorkerStage(after: earlier)
+        stage.declare("replicas: 3")
+        await stage.pass(finishing: false)
+        #expect(!stage.worker.isTriggered)
+    }
+
     @Test(.timeLimit(.minutes(1)))
     func `a replace command that the disruption budget refuses fails with the reason`() async throws
     {

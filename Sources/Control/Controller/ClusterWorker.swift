@@ -312,6 +312,8 @@ package actor ClusterWorker {
         wakeSignal.ring()
     }
 
+    package nonisolated var isTriggered: Bool { wakeSignal.isRung }
+
     /// Triggers a reconcile and waits a few seconds for it to finish.
     package nonisolated func refresh() async {
         let finished = Latch()

@@ -7,6 +7,9 @@ package final class WakeSignal: Sendable {
 
     package init() {}
 
+    /// Whether the next wait returns at once.
+    var isRung: Bool { latch.withLock { $0 }.isOpen }
+
     package func ring() {
         latch.withLock { $0 }.open()
     }

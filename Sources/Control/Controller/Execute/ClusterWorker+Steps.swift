@@ -158,6 +158,7 @@ extension ClusterWorker {
             unstartedSeeds = Set(knownRecord?.members.map(\.name) ?? [])
         default: break
         }
+        if step.enablesNextStep { trigger() }
         if step.isMutation { await reporter.journal(step, reason, change, result: "done") }
         if let event = isFirstStart ? Reason.memberStarted : step.eventReason {
             await reporter.emit(.normal, event, "\(step): \(reason)")
@@ -270,6 +271,19 @@ extension Step {
         switch self {
         case .readLastWrites: true
         case .rebuild(let step): step.scalesWithData
+        default: false
+        }
+    }
+
+    /// Its saved record is all that the next step needs, and clients are waiting. The steps that
+    /// undo one of these are not listed, so a plan that goes back and forth still pauses.
+    fileprivate var enablesNextStep: Bool {
+        switch self {
+        case .allocate, .markBootstrapped: true
+        case .rebuild(.beginRestore), .rebuild(.beginRecovery): true
+        case .rebuild(.chooseSurvivor), .rebuild(.deferSalvage), .rebuild(.salvage): true
+        case .rebuild(.buildSeed), .rebuild(.usePreparedSeed), .rebuild(.retireOld): true
+        case .rebuild(.promoteStandby): true
         default: false
         }
     }
