@@ -61,6 +61,7 @@ import Testing
         "BackupJobs/RestoreJob": ["machine"],
         "BackupJobs/Store+Open": ["wallNow"],
         "Controller/Latch": ["sleep"],
+        "HostAdapters/BackupProcess": ["BlockingTaskExecutor"],
         "KubernetesAPI/RequestLimit": ["sleep"],
         "KubernetesRuntime/EtcdBackup+Served": ["wallNow"],
         "KubernetesRuntime/StatusKeeper": ["sleep"],

@@ -3,6 +3,7 @@ import BackupJobs
 package import ClusterAPI
 package import ClusterModel
 package import Controller
+import DiskIO
 package import ProcessesAndFiles
 import Synchronization
 
@@ -40,6 +41,12 @@ package struct BackupProcess: BackupWork {
     }
 
     package func dropFetchedSnapshot() async throws(OperatorError) {
+        // A removed file is freed when it is closed, which can take seconds. While it is open here,
+        // the reconcile does not wait for that. One that cannot be opened is removed all the same.
+        let held: (any DiskFile)? = cluster.preparedRestore().flatMap { prepared in
+            try? cluster.disk.open("\(cluster.path)/\(prepared.snapshot)", .read)
+        }
+        defer { Task { await BlockingTaskExecutor.run { held?.close() } } }
         try cluster.dropPreparedRestore()
     }
 
