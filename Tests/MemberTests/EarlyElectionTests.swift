@@ -34,6 +34,36 @@ import Testing
         return world.now - start
     }
 
+    @Test(arguments: [3, 5], 1...5 as ClosedRange<UInt64>)
+    func `the lowest ID starts a cluster's first election`(size: Int, seed: UInt64) throws {
+        var options = WorldOptions()
+        options.members = size
+        let world = try World(Seed(seed), options)
+        try world.startAll()
+        // The members apply their first entries, and Raft's timers elect none of them.
+        world.drops = { $0.kind == .preVote }
+        world.run(milliseconds: 500)
+        let lowest = try #require(world.machines.map(\.id).min())
+        let index = try #require(world.machines.firstIndex { $0.id == lowest })
+        let node = lowest.node
+        world.drops = { $0.kind == .preVote && $0.from != node }
+        world.machines[index].member?.campaignIfNeverLed()
+        world.wake(index)
+        world.run(milliseconds: 100)
+        #expect(world.leader == index)
+        #expect(world.violations.isEmpty)
+    }
+
+    @Test(arguments: 1...5 as ClosedRange<UInt64>)
+    func `no member gives up its leader to start a first election`(seed: UInt64) throws {
+        let (world, _, followers) = try cluster(seed: seed)
+        for index in followers {
+            let member = try #require(world.machines[index].member)
+            member.campaignIfNeverLed()
+            #expect(member.hasLeader)
+        }
+    }
+
     @Test(arguments: [3, 5], 1...30 as ClosedRange<UInt64>)
     func `a killed leader is replaced without an election timeout`(size: Int, seed: UInt64) throws {
         let (world, leader, followers) = try cluster(size, seed: seed)
