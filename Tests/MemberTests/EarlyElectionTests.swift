@@ -47,7 +47,7 @@ import Testing
         let index = try #require(world.machines.firstIndex { $0.id == lowest })
         let node = lowest.node
         world.drops = { $0.kind == .preVote && $0.from != node }
-        world.machines[index].member?.campaignIfNeverLed()
+        world.machines[index].member?.peerConnected(world.machines[(index + 1) % size].id)
         world.wake(index)
         world.run(milliseconds: 100)
         #expect(world.leader == index)
@@ -56,10 +56,10 @@ import Testing
 
     @Test(arguments: 1...5 as ClosedRange<UInt64>)
     func `no member gives up its leader to start a first election`(seed: UInt64) throws {
-        let (world, _, followers) = try cluster(seed: seed)
+        let (world, leader, followers) = try cluster(seed: seed)
         for index in followers {
             let member = try #require(world.machines[index].member)
-            member.campaignIfNeverLed()
+            member.peerConnected(world.machines[leader].id)
             #expect(member.hasLeader)
         }
     }

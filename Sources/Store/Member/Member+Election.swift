@@ -38,9 +38,9 @@ extension Member {
         if id == leader { election.hasLeaderHungUp = true }
     }
 
-    /// Call after `peerConnected`. A new or restored cluster has had no leader that could still be
-    /// heard from, so its voter with the lowest ID campaigns once all the others are connected.
-    package func campaignIfNeverLed() {
+    /// A new or restored cluster has had no leader that could still be heard from, so its voter
+    /// with the lowest ID campaigns once all the others are connected.
+    func campaignIfNeverLed() {
         let own = configuration.memberID
         let others = membership.voters.map(\.id).filter { $0 != own }
         guard configuration.hastensFirstElection, configuration.preVote, term.rawValue == 1,

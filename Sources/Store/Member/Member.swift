@@ -221,6 +221,7 @@ extension Member {
     package func peerConnected(_ id: MemberID) {
         if connections[id] == nil { connections[id] = now }
         hastenFirstElection()
+        campaignIfNeverLed()
     }
 
     /// Shortens the first election timeout once two peers are connected. As in etcd, this applies

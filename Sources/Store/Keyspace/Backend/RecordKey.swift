@@ -59,9 +59,7 @@ package struct RecordKey: Comparable, Hashable, Sendable {
 
 extension [UInt8] {
     mutating func appendBigEndian(_ value: UInt64) {
-        for shift in stride(from: 56, through: 0, by: -8) {
-            append(UInt8(truncatingIfNeeded: value >> UInt64(shift)))
-        }
+        unsafe Swift.withUnsafeBytes(of: value.bigEndian) { unsafe append(contentsOf: $0) }
     }
 
     init(bigEndian value: UInt64) {

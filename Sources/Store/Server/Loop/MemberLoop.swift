@@ -207,7 +207,6 @@ final class MemberLoop {
     func connectionChanged(_ peer: MemberID, isConnected: Bool) {
         if isConnected {
             member.peerConnected(peer)
-            member.campaignIfNeverLed()
             askVersion(of: peer)
         } else {
             member.peerDisconnected(peer)
