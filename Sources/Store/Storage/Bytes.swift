@@ -1,3 +1,4 @@
+import Glibc
 import Raft
 
 /// Byte operations without per-byte bounds checks, which would measurably slow startup and writes.
@@ -65,8 +66,32 @@ extension [UInt8] {
         unsafe Swift.withUnsafeBytes(of: value.littleEndian) { unsafe append(contentsOf: $0) }
     }
 
-    mutating func append(copying bytes: Span<UInt8>) {
+    /// Appends two little-endian numbers in one step.
+    mutating func append(words first: UInt64, _ second: UInt64) {
+        unsafe Swift.withUnsafeBytes(of: (first.littleEndian, second.littleEndian)) {
+            unsafe append(contentsOf: $0)
+        }
+    }
+
+    mutating func append(zeros count: Int) {
+        append(contentsOf: repeatElement(0, count: count))
+    }
+
+    package mutating func append(copying bytes: Span<UInt8>) {
         unsafe bytes.withUnsafeBufferPointer { unsafe append(contentsOf: $0) }
+    }
+
+    func precedes(_ other: Span<UInt8>) -> Bool { span.precedes(other) }
+
+    /// Reuses the memory, which is fastest for a length that rarely changes.
+    package mutating func replace(with bytes: Span<UInt8>) {
+        guard count == bytes.count else {
+            removeAll(keepingCapacity: true)
+            return append(copying: bytes)
+        }
+        unsafe withUnsafeMutableBytes { target in
+            unsafe bytes.withUnsafeBytes { unsafe target.copyMemory(from: $0) }
+        }
     }
 }
 
@@ -74,9 +99,13 @@ extension Span<UInt8> {
     /// Compares lexicographically by byte; a prefix sorts first.
     func precedes(_ other: Span<UInt8>) -> Bool {
         let common = Swift.min(count, other.count)
-        for position in 0..<common where self[position] != other[position] {
-            return self[position] < other[position]
+        let order = unsafe withUnsafeBytes { own in
+            unsafe other.withUnsafeBytes { other -> Int32 in
+                guard let left = own.baseAddress, let right = other.baseAddress else { return 0 }
+                return unsafe memcmp(left, right, common)
+            }
         }
+        guard order == 0 else { return order < 0 }
         return count < other.count
     }
 }

@@ -41,8 +41,13 @@ struct SnapshotExport {
                         nextKey = [UInt8](copying: key)
                         return false
                     }
-                    failure = add(bucket, key, value)
-                    return failure == nil
+                    do throws(SnapshotError) {
+                        try add(bucket, key, value)
+                        return true
+                    } catch {
+                        failure = error
+                        return false
+                    }
                 }
             } catch {
                 throw .backend(error)
@@ -72,19 +77,17 @@ struct SnapshotExport {
         _ bucket: Bucket,
         _ key: Span<UInt8>,
         _ value: Span<UInt8>
-    ) -> SnapshotError? {
+    ) throws(SnapshotError) {
         do throws(BoltError) {
             try writer.add(key, value)
         } catch {
-            return .file(error)
+            throw .file(error)
         }
         if bucket == .key {
             versionCount += 1
-            lastKey.removeAll(keepingCapacity: true)
-            for position in key.indices { lastKey.append(key[position]) }
+            lastKey.replace(with: key)
         } else if bucket == .meta, !meta.add([UInt8](copying: key), [UInt8](copying: value)) {
-            return SnapshotFile.tooMuchMeta
+            throw SnapshotFile.tooMuchMeta
         }
-        return nil
     }
 }

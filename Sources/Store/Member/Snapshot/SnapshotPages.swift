@@ -3,8 +3,8 @@ package import Storage
 
 /// Yields the bytes of a view's snapshot file in order, without a file.
 ///
-/// The file begins with its meta pages, which depend on all others. So the view is encoded twice,
-/// and the first time only those pages are kept.
+/// The file begins with its meta pages, which depend on all others. So the view is walked twice,
+/// and the first time only the sizes of its rows count.
 @safe
 package final class SnapshotPages: @unchecked Sendable {  // one thread at a time
     package let size: Int64
@@ -16,6 +16,10 @@ package final class SnapshotPages: @unchecked Sendable {  // one thread at a tim
 
     private final class Output {
         var ready: [UInt8] = []
+
+        func add(_ pages: [UInt8]) {
+            if ready.isEmpty { ready = pages } else { ready += pages }
+        }
     }
 
     /// Reads the whole view, which the caller closes after the last `next`.
@@ -23,7 +27,7 @@ package final class SnapshotPages: @unchecked Sendable {  // one thread at a tim
         let output = Output()
         var trial = SnapshotExport(
             of: view,
-            to: BoltWriter { pages, offset in if offset == 0 { output.ready = pages } }
+            to: BoltWriter(isTrial: true) { pages, _ in output.ready = pages }
         )
         var buckets: [Bucket] = []
         var digests: [RowDigest] = []
@@ -46,7 +50,7 @@ package final class SnapshotPages: @unchecked Sendable {  // one thread at a tim
         self.output = output
         export = SnapshotExport(
             of: view,
-            to: BoltWriter { pages, offset in if offset > 0 { output.ready += pages } }
+            to: BoltWriter { pages, offset in if offset > 0 { output.add(pages) } }
         )
     }
 

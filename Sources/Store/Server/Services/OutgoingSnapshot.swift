@@ -1,12 +1,10 @@
 import Cryptography
 import DiskIO
-import EtcdProto
-import FoundationEssentials
+import Encoding
 import Keyspace
 import Member
 import NIOCore
 import Storage
-import SwiftProtobuf
 import Synchronization
 
 /// The responses of one `Maintenance.Snapshot`, made from a view as they are needed. Its methods
@@ -27,13 +25,14 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
     private static let messageBytes = 32 << 10
 
     private let spool: SnapshotSpool
-    private let storageVersion: String
+    /// The field `version` of every response, encoded.
+    private var versionField: [UInt8] = []
     private var source: Source
     private var description: SnapshotDescription?
     /// Nil for a described snapshot, and once it has been sent.
     private var checksum: SHA256?
-    /// Bytes that did not fill a message.
-    private var unsent: [UInt8] = []
+    /// The rest of the last piece that was read.
+    private var unsent: ArraySlice<UInt8> = []
     /// The bytes of the database that are in no response yet.
     private var remaining: Int64
     private let isCanceled = Atomic(false)
@@ -43,7 +42,8 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
         do {
             let pages = try SnapshotPages(of: view, isDescribed: isDescribed)
             let version = try ReadOnlyBackend(view).get(.meta, MetaKey.storageVersion)
-            storageVersion = String(decoding: version ?? [], as: UTF8.self)
+            let text = String(decoding: version ?? [], as: UTF8.self)
+            if !text.isEmpty { versionField.appendField(4, bytes: text.utf8) }
             (source, description, remaining) = (.view(view, pages), pages.description, pages.size)
         } catch {
             view.close()
@@ -59,23 +59,17 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
     /// The next responses, encoded. Empty after the last.
     func next() throws -> [ByteBuffer] {
         guard remaining > 0 else {
-            return try exchange(&checksum, with: nil).map { [try response($0.finalize()[...])] }
-                ?? []
+            guard let sum = exchange(&checksum, with: nil)?.finalize() else { return [] }
+            unsent = sum[...]
+            return [try response(of: sum.count)]
         }
-        var bytes = exchange(&unsent, with: [])
-        while bytes.count < min(Int64(Self.messageBytes), remaining) {
-            let piece = try read()
-            guard !piece.isEmpty else { throw TruncatedSnapshotFile() }
-            checksum?.update(data: piece)
-            bytes += piece
-        }
-        let end = bytes.count - (bytes.count == remaining ? 0 : bytes.count % Self.messageBytes)
-        unsent = Array(bytes[end...])
-        return try stride(from: 0, to: end, by: Self.messageBytes).map { start in
-            let blob = bytes[start..<min(start + Self.messageBytes, end)]
-            remaining -= Int64(blob.count)
-            return try response(blob)
-        }
+        var responses: [ByteBuffer] = []
+        repeat {
+            let count = Int(min(Int64(Self.messageBytes), remaining))
+            remaining -= Int64(count)
+            responses.append(try response(of: count))
+        } while unsent.count >= Self.messageBytes
+        return responses
     }
 
     /// Writes the remaining pages to a file, and closes the view.
@@ -112,13 +106,28 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
         }
     }
 
-    private func response(_ blob: ArraySlice<UInt8>) throws -> ByteBuffer {
-        var response = SnapshotResponse()
-        response.remainingBytes = UInt64(remaining)
-        response.blob = unsafe blob.withUnsafeBufferPointer { unsafe Data(buffer: $0) }
-        response.version = storageVersion
-        var bytes: [UInt8] = try response.serializedBytes()
-        if let first = exchange(&description, with: nil) { bytes += first.field }
-        return ByteBuffer(bytes: bytes)
+    /// A `SnapshotResponse` with the next `count` bytes as its `blob`. SwiftProtobuf would copy
+    /// them three times.
+    private func response(of count: Int) throws -> ByteBuffer {
+        var head: [UInt8] = []
+        if remaining > 0 { head.appendField(2, varint: UInt64(remaining)) }
+        head.appendFieldHeader(3, length: count)
+        let tail = versionField + (exchange(&description, with: nil)?.field ?? [])
+        var response = ByteBufferAllocator().buffer(capacity: head.count + count + tail.count)
+        response.writeBytes(head)
+        var missing = count
+        while missing > 0 {
+            if unsent.isEmpty {
+                unsent = try read()[...]
+                guard !unsent.isEmpty else { throw TruncatedSnapshotFile() }
+                checksum?.update(data: unsent)
+            }
+            let part = unsent.prefix(missing)
+            unsafe part.withUnsafeBytes { _ = unsafe response.writeBytes($0) }
+            unsent = unsent.dropFirst(part.count)
+            missing -= part.count
+        }
+        response.writeBytes(tail)
+        return response
     }
 }

@@ -5,6 +5,8 @@ struct BoltPages {
     private static let bufferBytes = 1 << 19
 
     let pageSize: Int
+    /// Pages are only counted, which is enough for the meta pages.
+    let isTrial: Bool
     private let output: BoltWriter.Output
     private var buffer: [UInt8] = []
     /// The page with which the buffer begins.
@@ -12,7 +14,8 @@ struct BoltPages {
     /// The page that is added next: also the high-water mark.
     private(set) var next: UInt64 = 2
 
-    init(_ output: @escaping BoltWriter.Output, pageSize: Int) {
+    init(_ output: @escaping BoltWriter.Output, pageSize: Int, isTrial: Bool) {
+        self.isTrial = isTrial
         self.output = output
         self.pageSize = pageSize
     }
@@ -21,10 +24,10 @@ struct BoltPages {
     mutating func add(_ page: borrowing BoltPageBuilder) throws(BoltError) -> UInt64 {
         let id = next
         let pageCount = (page.byteCount + pageSize - 1) / pageSize
-        page.write(id: id, overflow: UInt32(pageCount - 1), to: &buffer)
         next += UInt64(pageCount)
-        let end = Int(next - bufferStart) * pageSize
-        buffer.append(contentsOf: repeatElement(0, count: end - buffer.count))
+        if isTrial { return id }
+        page.write(id: id, overflow: UInt32(pageCount - 1), to: &buffer)
+        buffer.append(zeros: Int(next - bufferStart) * pageSize - buffer.count)
         if buffer.count >= Self.bufferBytes { try flush() }
         return id
     }
@@ -33,7 +36,7 @@ struct BoltPages {
     /// size.
     mutating func finish(root: UInt64) throws(BoltError) -> Int64 {
         let freelist = try add(BoltPageBuilder(.freelist))
-        try flush()
+        if !isTrial { try flush() }
         var metas: [UInt8] = []
         // As in bbolt, page 0 holds the even transaction ID.
         for (id, transaction) in [(UInt64(0), UInt64(2)), (1, 1)] {
@@ -51,7 +54,7 @@ struct BoltPages {
             }
             metas.append(littleEndian: BoltFormat.checksum(metas[body...]))
             let end = Int(id + 1) * pageSize
-            metas.append(contentsOf: repeatElement(0, count: end - metas.count))
+            metas.append(zeros: end - metas.count)
         }
         do throws(DiskError) {
             try output(metas, 0)

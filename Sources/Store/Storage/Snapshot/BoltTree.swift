@@ -25,7 +25,11 @@ struct BoltTree {
         if leaf.count > 0, leaf.isFull(before: bytes, pageSize: pages.pageSize) {
             try writeLeaf(to: &pages)
         }
-        leaf.add(key, value, flags: flags)
+        if pages.isTrial {
+            leaf.reserve(key, value, flags: flags)
+        } else {
+            leaf.add(key, value, flags: flags)
+        }
     }
 
     /// The only leaf, if it is so small that bbolt would keep it inside the bucket's entry.

@@ -102,8 +102,7 @@ struct BoltWalk {
         let isInOrder =
             lastIsBound ? !key.precedes(lastKey.span) : lastKey.span.precedes(key)
         guard isInOrder else { throw page.damaged(.outOfOrder) }
-        lastKey.removeAll(keepingCapacity: true)
-        lastKey.append(copying: key)
+        lastKey.replace(with: key)
         lastIsBound = isBound
     }
 }

@@ -9,17 +9,22 @@ import Raft
 package final class BoltWriter {
     private var pages: BoltPages
     private var root = BoltTree()
-    private var bucket: (name: String, tree: BoltTree)?
-    private var lastKey: [UInt8]?
+    /// The name of the bucket begun last.
+    private var bucket: String?
+    private var tree = BoltTree()
+    /// Empty before a bucket's first row, as no key is.
+    private var lastKey: [UInt8] = []
     private var isFinished = false
 
     /// Receives the pages in order from the third on, and at last the two meta pages.
     package typealias Output = (_ pages: [UInt8], _ offset: Int64) throws(DiskError) -> Void
 
-    /// The page size is a power of two from 1 KiB to 64 KiB.
-    package init(pageSize: Int = 4096, output: @escaping Output) {
+    /// - Parameters:
+    ///   - pageSize: A power of two from 1 KiB to 64 KiB.
+    ///   - isTrial: Only the meta pages reach `output`, and no value is read.
+    package init(pageSize: Int = 4096, isTrial: Bool = false, output: @escaping Output) {
         invariant(BoltFormat.pageSizes.contains(pageSize), "invalid page size \(pageSize)")
-        pages = BoltPages(output, pageSize: pageSize)
+        pages = BoltPages(output, pageSize: pageSize, isTrial: isTrial)
     }
 
     /// `file` must be empty.
@@ -32,28 +37,22 @@ package final class BoltWriter {
     /// Ends the previous bucket and begins a new one, which may stay empty.
     package func begin(bucket name: String) throws(BoltError) {
         invariant(!isFinished, "bucket added to a finished snapshot")
-        if let before = bucket?.name, !Array(before.utf8).span.precedes(Array(name.utf8).span) {
+        if let before = bucket, !Array(before.utf8).span.precedes(Array(name.utf8).span) {
             throw .outOfOrder(bucket: name)
         }
         try check(bucket: name, keyBytes: name.utf8.count, valueBytes: 0)
         try endBucket()
-        bucket = (name, BoltTree())
-        lastKey = nil
+        (bucket, tree, lastKey) = (name, BoltTree(), [])
     }
 
     /// Adds a row to the bucket begun last.
     package func add(_ key: Span<UInt8>, _ value: Span<UInt8>) throws(BoltError) {
         invariant(!isFinished, "record added to a finished snapshot")
-        guard let name = bucket?.name else {
-            invariant(false, "record added to a snapshot before its first bucket")
-            return
-        }
-        try check(bucket: name, keyBytes: key.count, valueBytes: value.count)
-        if let lastKey, !lastKey.span.precedes(key) { throw .outOfOrder(bucket: name) }
-        lastKey = lastKey ?? []
-        lastKey?.removeAll(keepingCapacity: true)
-        lastKey?.append(copying: key)
-        try bucket?.tree.add(key, value, to: &pages)
+        invariant(bucket != nil, "record added to a snapshot before its first bucket")
+        try check(bucket: bucket ?? "", keyBytes: key.count, valueBytes: value.count)
+        guard lastKey.precedes(key) else { throw .outOfOrder(bucket: bucket ?? "") }
+        lastKey.replace(with: key)
+        try tree.add(key, value, to: &pages)
     }
 
     /// Ends the last bucket, writes the meta pages and returns the file's size.
@@ -67,7 +66,7 @@ package final class BoltWriter {
     }
 
     private func endBucket() throws(BoltError) {
-        guard let name = bucket?.name, var tree = bucket?.tree else { return }
+        guard let name = bucket else { return }
         var entry: [UInt8] = []
         if let leaf = tree.inlineLeaf(pageSize: pages.pageSize) {
             entry.append(littleEndian: UInt64(0))
@@ -81,11 +80,15 @@ package final class BoltWriter {
         try root.add(Array(name.utf8).span, entry.span, flags: flags, to: &pages)
     }
 
-    private func check(bucket: String, keyBytes: Int, valueBytes: Int) throws(BoltError) {
+    private func check(
+        bucket: @autoclosure () -> String,
+        keyBytes: Int,
+        valueBytes: Int
+    ) throws(BoltError) {
         guard (1...BoltFormat.keyBytesMax).contains(keyBytes),
             valueBytes <= BoltFormat.valueBytesMax
         else {
-            throw .badRow(bucket: bucket, keyBytes: keyBytes, valueBytes: valueBytes)
+            throw .badRow(bucket: bucket(), keyBytes: keyBytes, valueBytes: valueBytes)
         }
     }
 }
