@@ -112,6 +112,45 @@ import Testing
         #expect(try rows(reopened, .key) == ["2.0=a", "3.0=b", "4.0=c"])
     }
 
+    private func packed(_ records: [(main: Int64, value: String)]) -> PackedRecords {
+        var packed = PackedRecords()
+        for record in records {
+            let key = RecordKey(Revision(main: record.main)).bytes
+            let value = Array(record.value.utf8)
+            packed.append(key.span, value.span)
+        }
+        return packed
+    }
+
+    @Test(arguments: kinds)
+    func `a commit includes the rows that were appended before it`(kind: String) throws {
+        try withStore(kind) { store in
+            let backend = try store.open()
+            try backend.append(packed([(2, "a"), (3, "")]))
+            try backend.append(packed([(4, "cc")]))
+            try backend.commit(batch(1, records: [(5, "d")]))
+            try backend.renewReader()
+            #expect(try rows(backend, .key) == ["2.0=a", "3.0=", "4.0=cc", "5.0=d"])
+        }
+    }
+
+    @Test func `nothing is committed after an append that failed in the background`() throws {
+        try withStore("lmdb") { store in
+            let backend = try store.open()
+            try backend.append(packed([(3, "a")]))
+            try backend.append(packed([(4, "b"), (2, "out of order")]))
+            let last = batch(1, writes: [(.meta, "k", "1")])
+            for _ in 0..<2 {
+                let error = #expect(throws: BackendError.self) { try backend.commit(last) }
+                #expect(error?.kind == .corrupted)
+            }
+            #expect(throws: BackendError.self) { try backend.append(packed([(5, "c")])) }
+            try backend.renewReader()
+            #expect(try rows(backend, .key) == ["3.0=a"])
+            #expect(try rows(backend, .meta) == [])
+        }
+    }
+
     @Test(arguments: kinds)
     func `a backend batch applies its appends, then its deletions, then its writes`(kind: String)
         throws

@@ -222,6 +222,43 @@ import Testing
         #expect(try Self.rows(second.openView()) == Self.rows(view))
     }
 
+    /// The rows fill several transactions of a load, and some are larger than a page.
+    @Test(arguments: kinds)
+    func `a large snapshot's pages equal its file, and it loads intact`(kind: String) throws {
+        let directory = try TemporaryDirectory("member-snapshot")
+        defer { directory.remove() }
+        let first = MemoryBackend()
+        var batch = WriteBatch(number: 1)
+        // A tombstone's record is valid whatever its revision.
+        batch.records = (2..<1500).map { (main: Int) in
+            let name = [UInt8](repeating: UInt8(main % 251), count: main * 4099 % 20_000 + 1)
+            let key = RecordKey(Revision(main: Int64(main)), isTombstone: true)
+            return WriteBatch.Record(key: key, value: Record.tombstone(of: name))
+        }
+        batch.writes = [.init(bucket: .alarm, key: [1], value: [2, 3])]
+        try first.commit(batch)
+        let view = try first.openView()
+        let disk = MemoryDisk()
+        let file = try disk.open("/snapshot", .create)
+        let summary = try SnapshotFile.write(view, to: file)
+        #expect(summary.size > 12 << 20)
+
+        let pages = try SnapshotPages(of: view, isDescribed: false)
+        var sent: [UInt8] = []
+        while case let piece = try pages.next(), !piece.isEmpty { sent += piece }
+        #expect(pages.size == summary.size)
+        let isSame = try sent.hasSameBytes(as: disk.read("/snapshot"))
+        #expect(isSame)
+
+        let second = try openBackend(kind, "\(directory.path)/second")
+        defer { second.close() }
+        var versions = StoreHash.Versions()
+        let loaded = try SnapshotFile.load(file, into: second, version: { versions.add($0, $1) })
+        #expect(loaded == summary)
+        #expect(try StoreHash.run(on: second.openView()) == StoreHash.run(on: view))
+        #expect(try versions.value == StoreHash.ofVersions(upTo: summary.revision, in: view))
+    }
+
     /// `Tests/FixtureTools/record-snapshot-stream` records the request's body. Members of both
     /// releases run side by side during an upgrade, so the same rows must also be sent as the same
     /// bytes.

@@ -23,19 +23,32 @@ package enum StoreHash {
         return checksum.value
     }
 
+    /// The hash of the rows of the `key` bucket that were added, in order.
+    package struct Versions {
+        private var checksum = CRC32C()
+
+        package init() {}
+
+        package var value: UInt32 { checksum.value }
+
+        package mutating func add(_ key: Span<UInt8>, _ value: Span<UInt8>) {
+            checksum.update(key)
+            checksum.update(value)
+        }
+    }
+
     /// Hashes all key versions up to a revision. A restore must not change the result.
     package static func ofVersions(
         upTo revision: Int64,
         in view: any BackendView
     ) throws(BackendError) -> UInt32 {
-        var checksum = CRC32C()
+        var versions = Versions()
         try view.scan(.key, from: []) { key, value in
             guard let row = RecordKey(key), row.revision.main <= revision else { return false }
-            checksum.update(key)
-            checksum.update(value)
+            versions.add(key, value)
             return true
         }
-        return checksum.value
+        return versions.value
     }
 
     private static let ignored = [MetaKey.consistentIndex, MetaKey.term, MetaKey.storageVersion]

@@ -1,6 +1,7 @@
 internal import CLMDB
 internal import Glibc
 package import Keyspace
+internal import Storage
 internal import Synchronization
 
 /// A backend on LMDB: `data.mdb` and `lock.mdb` in a directory, one named table per bucket.
@@ -9,9 +10,10 @@ internal import Synchronization
 /// transaction serves all reads until it is renewed. Rows of the `key` bucket are written with
 /// `MDB_APPEND`, since revisions only grow.
 ///
-/// The C library is called here, in `LMDBEnvironment`, `LMDBView`, `RecordCursor` and `CompactCopy`
-/// only. `commit` and `writeCompactCopy` run on the backend thread with transactions of their own;
-/// all other members of this class belong to the keyspace's owner.
+/// The C library is called here, in `LMDBEnvironment`, `LMDBView`, `RecordCursor`,
+/// `WriteTransaction` and `CompactCopy` only. `commit`, `append` and `writeCompactCopy` run on the
+/// backend thread with transactions of their own; all other members of this class belong to the
+/// keyspace's owner.
 @safe
 package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does its own locking
     /// Nil once closed.
@@ -23,6 +25,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     private let mapSize: Int
     /// Whether a compact copy exists and holds every commit.
     private let hasCurrentCopy = Mutex<Bool>(false)
+    private let appending = BackgroundWork<BackendError>(named: "load")
     package private(set) var sizeInUse: Int64 = 0
 
     /// The longest key that LMDB takes, in bytes.
@@ -49,6 +52,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     /// The files stay open for as long as there are views of them.
     package func close() {
         guard environment != nil else { return }
+        appending.join()
         recordCursor = nil
         unsafe mdb_txn_abort(reader)
         environment = nil
@@ -59,38 +63,24 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     package func commit(_ batch: WriteBatch) throws(BackendError) {
         let environment = try checkOpen("commit")
         hasCurrentCopy.withLock { $0 = false }
-        // An external reader that was killed keeps its slot, which pins every page freed since.
-        try unsafe LMDBEnvironment.check(
-            mdb_reader_check(environment.pointer, nil),
-            "clear stale readers",
-            path
-        )
-        let rows = environment.table(.key)
-        let transaction = try unsafe environment.begin(0, "begin writing")
-        do throws(BackendError) {
-            for record in batch.records {
-                try unsafe put(
-                    transaction,
-                    (.key, rows),
-                    record.key.bytes,
-                    record.value,
-                    flags: MDB_APPEND
-                )
-            }
-            for key in batch.deletions { try unsafe delete(transaction, (.key, rows), key.bytes) }
-            for write in batch.writes {
-                let table = (write.bucket, environment.table(write.bucket))
-                if let value = write.value {
-                    try unsafe put(transaction, table, write.key, value, flags: 0)
-                } else {
-                    try unsafe delete(transaction, table, write.key)
+        try appending.wait()
+        try WriteTransaction.run(in: environment) { transaction throws(BackendError) in
+            try transaction.apply(batch)
+        }
+    }
+
+    package func append(_ records: PackedRecords) throws(BackendError) {
+        let environment = try checkOpen("commit")
+        hasCurrentCopy.withLock { $0 = false }
+        try appending.start {
+            Result { () throws(BackendError) in
+                try WriteTransaction.run(in: environment) { transaction throws(BackendError) in
+                    try records.forEach { key, value throws(BackendError) in
+                        try transaction.append(key, value)
+                    }
                 }
             }
-        } catch {
-            unsafe mdb_txn_abort(transaction)
-            throw error
         }
-        try unsafe LMDBEnvironment.check(mdb_txn_commit(transaction), "commit", path)
     }
 
     /// Stops syncing commits, for a store that is discarded after a crash: a power loss before
@@ -104,53 +94,10 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     /// Makes all commits so far durable, and syncs each later one.
     package func resumeSyncs() throws(BackendError) {
         let environment = try checkOpen("resume syncs")
+        try appending.wait()
         let code = unsafe mdb_env_set_flags(environment.pointer, UInt32(MDB_NOSYNC), 0)
         try LMDBEnvironment.check(code, "resume syncs", path)
         try unsafe LMDBEnvironment.check(mdb_env_sync(environment.pointer, 1), "sync", path)
-    }
-
-    private func put(
-        _ transaction: OpaquePointer,
-        _ table: (bucket: Bucket, number: MDB_dbi),
-        _ key: [UInt8],
-        _ value: [UInt8],
-        flags: Int32
-    ) throws(BackendError) {
-        try checkKey(key, in: table.bucket)
-        let code = unsafe key.withUnsafeBytes { key in
-            unsafe value.withUnsafeBytes { value in
-                var key = unsafe LMDBEnvironment.value(key)
-                var value = unsafe LMDBEnvironment.value(value)
-                return unsafe mdb_put(transaction, table.number, &key, &value, UInt32(flags))
-            }
-        }
-        try LMDBEnvironment.check(code, "put into \(table.bucket.rawValue)", path)
-    }
-
-    private func delete(
-        _ transaction: OpaquePointer,
-        _ table: (bucket: Bucket, number: MDB_dbi),
-        _ key: [UInt8]
-    ) throws(BackendError) {
-        try checkKey(key, in: table.bucket)
-        let code = unsafe key.withUnsafeBytes { key in
-            var key = unsafe LMDBEnvironment.value(key)
-            return unsafe mdb_del(transaction, table.number, &key, nil)
-        }
-        // A missing `key` row means corruption, since the index only deletes rows that exist.
-        guard code != MDB_NOTFOUND || table.bucket == .key else { return }
-        try LMDBEnvironment.check(code, "delete from \(table.bucket.rawValue)", path)
-    }
-
-    private func checkKey(_ key: [UInt8], in bucket: Bucket) throws(BackendError) {
-        guard key.isEmpty || key.count > LMDBBackend.maximalKeySize else { return }
-        throw BackendError(
-            kind: .badKey,
-            operation: "write to \(bucket.rawValue)",
-            path: path,
-            detail:
-                "key length \(key.count) is not between 1 and \(LMDBBackend.maximalKeySize) bytes"
-        )
     }
 
     // MARK: Reading

@@ -249,21 +249,26 @@ struct Restore {
 
     /// Copies the rows while another thread verifies the file's checksum. Loading is safe for any
     /// bytes, and the rows are not used until both have succeeded.
+    ///
+    /// - Returns: With the summary, the file's `StoreHash.ofVersions`.
     private func load(
         _ file: any DiskFile,
         into backend: LMDBBackend,
         progress: @escaping (Int64) -> Void
-    ) throws(Fatal) -> SnapshotSummary {
+    ) throws(Fatal) -> (summary: SnapshotSummary, hash: UInt32) {
+        var versions = StoreHash.Versions()
         let skipsCheck = call.flags.isOn("skip-hash-check")
         let check: @Sendable () -> Result<Void, Fatal> = {
             skipsCheck ? .success(()) : Restore.verify(file)
         }
         let (_, summary) = try inParallel(check) { () throws(Fatal) -> SnapshotSummary in
             try SnapshotCommands.damaged { () throws(SnapshotError) in
-                try SnapshotFile.load(file, into: backend) { progress($0) }
+                try SnapshotFile.load(file, into: backend, progress: progress) {
+                    versions.add($0, $1)
+                }
             }
         }
-        return summary
+        return (summary, versions.value)
     }
 
     /// Moves the staged data before it changes it, so that a failure leaves none half restored.
@@ -285,9 +290,12 @@ struct Restore {
             try copyDatabase().get()
             return summary
         }
-        let source = try inBackend { () throws(BackendError) in try backend.openView() }
-        defer { source.close() }
-        try convert(backend, in: work, matching: source, upTo: summary.revision)
+        let hash = try inBackend { () throws(BackendError) in
+            let source = try backend.openView()
+            defer { source.close() }
+            return try StoreHash.ofVersions(upTo: summary.revision, in: source)
+        }
+        try convert(backend, in: work, matching: hash, upTo: summary.revision)
         return summary
     }
 
@@ -307,8 +315,9 @@ struct Restore {
         defer { data.close() }
         let isKept = form == .lmdb
         let summary: SnapshotSummary
+        let hash: UInt32
         do throws(Fatal) {
-            summary = try load(file, into: backend) { bytes in
+            (summary, hash) = try load(file, into: backend) { bytes in
                 progress.reached(bytes)
                 if isKept { data.startWriteback() }
             }
@@ -321,16 +330,15 @@ struct Restore {
         try starting { () throws(StartError) in
             try Startup.restore(backend, loaded: summary, as: cluster, rewriting: rewriting)
         }
-        let source = try SnapshotCommands.view(of: file)
         if form == .lmdb {
             // The comparison comes first, so that the disk writes in the meantime.
             data.startWriteback()
             _ = try inParallel(copyDatabase) { () throws(Fatal) in
-                try compare(try? backend.openView(), with: source, upTo: summary.revision)
+                try compare(try? backend.openView(), with: hash, upTo: summary.revision)
                 try inBackend { () throws(BackendError) in try backend.resumeSyncs() }
             }
         } else {
-            try convert(backend, in: work, matching: source, upTo: summary.revision)
+            try convert(backend, in: work, matching: hash, upTo: summary.revision)
         }
         return summary
     }
@@ -339,14 +347,14 @@ struct Restore {
     private func convert(
         _ backend: LMDBBackend,
         in work: String,
-        matching source: any BackendView,
+        matching hash: UInt32,
         upTo revision: Int64
     ) throws(Fatal) {
         try lowerStorageVersion(of: backend)
         try UpstreamFiles(disk: call.disk, directory: work + "/member").write(backend, of: cluster)
         let database = try call.open(work + "/member/snap/db")
         defer { database.close() }
-        try compare(try? SnapshotView(of: database), with: source, upTo: revision)
+        try compare(try? SnapshotView(of: database), with: hash, upTo: revision)
         backend.close()
         try onDisk { () throws(DiskError) in try call.disk.removeAll(work + "/member/store") }
         try copyDatabase().get()
@@ -383,26 +391,17 @@ struct Restore {
         }
     }
 
-    /// Reads back the restored data and compares it with the source, before any member can start
-    /// from it.
+    /// Reads back the restored data and compares it with the source's hash, before any member can
+    /// start from it.
     ///
     /// - Parameter restored: Nil if it could not be opened.
     private func compare(
         _ restored: (any BackendView)?,
-        with source: any BackendView,
+        with expected: UInt32,
         upTo revision: Int64
     ) throws(Fatal) {
         defer { restored?.close() }
-        let hashSource: @Sendable () -> Result<UInt32, Fatal> = {
-            do throws(BackendError) {
-                return .success(try StoreHash.ofVersions(upTo: revision, in: source))
-            } catch {
-                return .failure(Fatal.backend(error))
-            }
-        }
-        let (expected, found) = try inParallel(hashSource) { () throws(Fatal) -> UInt32? in
-            restored.flatMap { try? StoreHash.ofVersions(upTo: revision, in: $0) }
-        }
+        let found = restored.flatMap { try? StoreHash.ofVersions(upTo: revision, in: $0) }
         guard found == expected else {
             throw Fatal(
                 .corruption,

@@ -14,6 +14,11 @@ package protocol Backend: RecordSource {
     /// Applies the whole batch in one transaction, durable when it returns; nothing on an error.
     func commit(_ batch: WriteBatch) throws(BackendError)
 
+    /// Adds rows to a backend that is being filled, in one transaction that may still run when it
+    /// returns. The next `append` or `commit` waits for it. If it failed, they throw its error, and
+    /// the backend must be discarded.
+    func append(_ records: PackedRecords) throws(BackendError)
+
     func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]?
 
     /// Walks the rows from `from` on in key order until `body` returns false. The body must not
@@ -57,6 +62,12 @@ package protocol Backend: RecordSource {
 }
 
 extension Backend {
+    package func append(_ records: PackedRecords) throws(BackendError) {
+        var batch = WriteBatch(number: 0)
+        batch.records = try records.unpacked()
+        try commit(batch)
+    }
+
     package var isCold: Bool { false }
 
     package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 { 0 }

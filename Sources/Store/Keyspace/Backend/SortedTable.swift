@@ -83,7 +83,7 @@ extension Span<UInt8> {
         return count < other.count
     }
 
-    func isEqual(to other: Span<UInt8>) -> Bool {
+    package func isEqual(to other: Span<UInt8>) -> Bool {
         guard count == other.count else { return false }
         for position in 0..<count where self[position] != other[position] { return false }
         return true

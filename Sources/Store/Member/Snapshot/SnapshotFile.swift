@@ -31,11 +31,14 @@ package enum SnapshotFile {
     /// The `meta` bucket is committed last, so after a failure or crash the backend has no
     /// consistent index and must be discarded.
     ///
-    /// - Parameter progress: Called periodically with the bytes of keys and values loaded so far.
+    /// - Parameters:
+    ///   - progress: Called periodically with the bytes of keys and values loaded so far.
+    ///   - version: Called with each row of the `key` bucket, as it is in the file.
     package static func load(
         _ file: any DiskFile,
         into backend: any Backend,
-        progress: @escaping (Int64) -> Void = { _ in }
+        progress: @escaping (Int64) -> Void = { _ in },
+        version: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Void = { _, _ in }
     ) throws(SnapshotError) -> SnapshotSummary {
         let reader: BoltReader
         do throws(BoltError) {
@@ -48,7 +51,7 @@ package enum SnapshotFile {
             throw .missing(needed)
         }
         var load = try SnapshotLoad(backend, progress: progress)
-        for bucket in Bucket.allCases { try copy(bucket, from: reader, to: &load) }
+        for bucket in Bucket.allCases { try copy(bucket, from: reader, to: &load, version) }
         let unknown = names.filter { Bucket(rawValue: $0) == nil }
         return try load.finish(size: reader.size, ignoredBuckets: unknown)
     }
@@ -56,11 +59,13 @@ package enum SnapshotFile {
     private static func copy(
         _ bucket: Bucket,
         from reader: BoltReader,
-        to load: inout SnapshotLoad
+        to load: inout SnapshotLoad,
+        _ version: (Span<UInt8>, Span<UInt8>) -> Void
     ) throws(SnapshotError) {
         var failure: SnapshotError?
         do throws(BoltError) {
             try reader.forEachRow(of: bucket.rawValue) { key, value in
+                if bucket == .key { version(key, value) }
                 do throws(SnapshotError) {
                     try load.add(bucket, key, value)
                     return true

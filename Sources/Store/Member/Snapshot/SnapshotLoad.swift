@@ -5,13 +5,16 @@ import Keyspace
 struct SnapshotLoad {
     private let backend: any Backend
     private var batch = WriteBatch(number: 1)
+    private var records = PackedRecords()
+    /// The records that the backend may still be writing. Their memory is used next.
+    private var appended = PackedRecords()
     private var rows = RecordValidator()
     private var versionCount = 0
     private var meta = SnapshotMeta()
     private let progress: (Int64) -> Void
-    private var committedBytes: Int64 = 0
+    private var loadedBytes: Int64 = 0
 
-    /// The limits of one transaction.
+    /// The limits of one transaction. That of rows is for the small buckets.
     private static let batchBytes = 4 << 20
     private static let batchRows = 10_000
 
@@ -32,9 +35,10 @@ struct SnapshotLoad {
             guard meta.add([UInt8](copying: key), [UInt8](copying: value)) else {
                 throw SnapshotFile.tooMuchMeta
             }
-        default: write(bucket, [UInt8](copying: key), [UInt8](copying: value))
+        default:
+            write(bucket, [UInt8](copying: key), [UInt8](copying: value))
+            try commitIfLarge()
         }
-        try commitIfLarge()
     }
 
     mutating func finish(
@@ -49,6 +53,7 @@ struct SnapshotLoad {
         )
         for row in meta.rows { write(.meta, row.key, row.value) }
         do throws(BackendError) {
+            batch.records = try records.unpacked()
             try backend.commit(batch)
             try backend.renewReader()
         } catch {
@@ -75,10 +80,17 @@ struct SnapshotLoad {
         _ value: Span<UInt8>
     ) throws(SnapshotError) {
         if let refusal = rows.refusal(key, value) { throw .row(refusal) }
-        guard let row = RecordKey(key) else { return }
-        batch.records.append(WriteBatch.Record(key: row, value: [UInt8](copying: value)))
-        batch.byteCount += value.count
+        records.append(key, value)
         versionCount += 1
+        guard records.byteCount >= Self.batchBytes else { return }
+        do throws(BackendError) {
+            try backend.append(records)
+        } catch {
+            throw .backend(error)
+        }
+        report(records.byteCount)
+        swap(&records, &appended)
+        records.removeAll()
     }
 
     private mutating func write(_ bucket: Bucket, _ key: [UInt8], _ value: [UInt8]) {
@@ -95,8 +107,12 @@ struct SnapshotLoad {
         } catch {
             throw .backend(error)
         }
-        committedBytes += Int64(batch.byteCount)
-        progress(committedBytes)
+        report(batch.byteCount)
         batch = WriteBatch(number: batch.number + 1)
+    }
+
+    private mutating func report(_ bytes: Int) {
+        loadedBytes += Int64(bytes)
+        progress(loadedBytes)
     }
 }

@@ -1,5 +1,6 @@
 package import Keyspace
 package import Raft
+import Storage
 
 /// A snapshot as a sequence of rows. Unlike a bbolt file, it can be sent while it is read and
 /// loaded while it arrives, so neither member needs a temporary file.
@@ -51,14 +52,14 @@ package enum SnapshotStream {
                         resumeKey = [UInt8](copying: key)
                         return false
                     }
-                    for length in [name.count, key.count, value.count] {
-                        for shift in stride(from: 24, through: 0, by: -8) {
-                            bytes.append(UInt8(truncatingIfNeeded: length >> shift))
-                        }
-                    }
-                    bytes += name
-                    bytes += [UInt8](copying: key)
-                    bytes += [UInt8](copying: value)
+                    let lengths = (
+                        UInt32(name.count).bigEndian, UInt32(key.count).bigEndian,
+                        UInt32(value.count).bigEndian
+                    )
+                    unsafe withUnsafeBytes(of: lengths) { unsafe bytes.append(contentsOf: $0) }
+                    bytes.append(copying: name.span)
+                    bytes.append(copying: key)
+                    bytes.append(copying: value)
                     return true
                 }
                 nextKey = resumeKey ?? []
@@ -76,6 +77,8 @@ package enum SnapshotStream {
         /// The start of a row whose end has not arrived.
         private var pending: [UInt8] = []
         private var hasEnded = false
+        /// The last row's bucket, which is usually the next one's too.
+        private var last: (name: [UInt8], bucket: Bucket?) = ([], nil)
 
         package init(into backend: any Backend) throws(SnapshotError) {
             load = try SnapshotLoad(backend) { _ in }
@@ -85,7 +88,7 @@ package enum SnapshotStream {
             var bytes = exchange(&pending, with: [])
             bytes += piece
             var start = 0
-            while !hasEnded, let end = try addRow(at: start, in: bytes) { start = end }
+            while !hasEnded, let end = try addRow(at: start, in: bytes.span) { start = end }
             bytes.removeFirst(start)
             guard !hasEnded || bytes.isEmpty else { throw .stream("data follows its end") }
             pending = bytes
@@ -103,25 +106,35 @@ package enum SnapshotStream {
         /// Returns where the row ends, or nil if it is incomplete.
         private mutating func addRow(
             at start: Int,
-            in bytes: [UInt8]
+            in bytes: Span<UInt8>
         ) throws(SnapshotError) -> Int? {
-            func length(_ field: Int) -> Int {
-                bytes[(start + 4 * field)...].prefix(4).reduce(0) { $0 << 8 | Int($1) }
-            }
             let name = start + headerBytes
             guard name <= bytes.count else { return nil }
-            let key = name + length(0)
-            let value = key + length(1)
-            let end = value + length(2)
+            let key = name + Self.length(at: start, in: bytes)
+            let value = key + Self.length(at: start + 4, in: bytes)
+            let end = value + Self.length(at: start + 8, in: bytes)
             guard end - start <= maxRowBytes else { throw .stream("a row is too large") }
             guard end <= bytes.count else { return nil }
             hasEnded = end == name
             // As in a file, the buckets of a later release are left out.
-            if let bucket = Bucket(rawValue: String(decoding: bytes[name..<key], as: UTF8.self)) {
-                let span = bytes.span
-                try load.add(bucket, span.extracting(key..<value), span.extracting(value..<end))
+            if let bucket = bucket(named: bytes.extracting(name..<key)) {
+                try load.add(bucket, bytes.extracting(key..<value), bytes.extracting(value..<end))
             }
             return end
+        }
+
+        private static func length(at offset: Int, in bytes: Span<UInt8>) -> Int {
+            var length = 0
+            for position in offset..<offset + 4 { length = length << 8 | Int(bytes[position]) }
+            return length
+        }
+
+        private mutating func bucket(named name: Span<UInt8>) -> Bucket? {
+            if !last.name.span.isEqual(to: name) {
+                let copy = [UInt8](copying: name)
+                last = (copy, Bucket(rawValue: String(decoding: copy, as: UTF8.self)))
+            }
+            return last.bucket
         }
     }
 }
