@@ -47,7 +47,8 @@ extension RunningMembers {
                 let sender = try await Scrape(port: machines.clientPort(0))
                 #expect(sender.sum("etcd_network_snapshot_send_success") >= 1)
                 let receiver = try await Scrape(port: machines.clientPort(1))
-                #expect(receiver.sum("etcd_network_snapshot_receive_success") >= 1)
+                // The first snapshot already lists the new member, which would refuse any other.
+                #expect(receiver.sum("etcd_network_snapshot_receive_success") == 1)
                 #expect(receiver.sum("etcd_network_snapshot_receive_inflights_total") == 0)
                 await machines.kill(1)
                 try await machines.start(1, "m0,m1", state: "existing")

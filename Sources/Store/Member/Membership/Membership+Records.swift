@@ -1,4 +1,4 @@
-import EtcdProto
+package import EtcdProto
 package import Keyspace
 import Raft
 
@@ -29,6 +29,14 @@ extension Membership {
             }
             return rows
         }
+    }
+
+    /// Whether the backend's last commit lists the member.
+    package static func isStored(
+        _ id: MemberID,
+        in backend: any Backend
+    ) throws(BackendError) -> Bool {
+        try backend.get(.members, key(id)) != nil
     }
 
     init(

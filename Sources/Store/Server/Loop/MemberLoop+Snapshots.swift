@@ -8,8 +8,28 @@ import Raft
 
 extension MemberLoop {
     /// Sends a snapshot to a follower that is behind the compacted Raft log.
+    ///
+    /// A new member would load a snapshot that does not list it, and then refuse it. So its
+    /// snapshot waits for the commit that adds it.
     func sendSnapshot(_ message: Message) {
         let peer = MemberID(rawValue: message.to.rawValue)
+        do throws(BackendError) {
+            if try Membership.isStored(peer, in: backend.backend) {
+                return transferSnapshot(message, to: peer)
+            }
+        } catch {
+            return fail(.backend(error))
+        }
+        let sender = member
+        flushBackend {
+            // A member that has stopped or was reopened has no transfers.
+            guard !self.isIdle, self.member === sender else { return }
+            self.transferSnapshot(message, to: peer)
+            self.wake()
+        }
+    }
+
+    private func transferSnapshot(_ message: Message, to peer: MemberID) {
         guard let link = transport.link(to: peer), let url = link.addresses.current else {
             return member.snapshotSent(to: peer, failed: true)
         }
