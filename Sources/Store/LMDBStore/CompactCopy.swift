@@ -15,6 +15,16 @@ struct CompactCopy {
     private let directory: String
     private let copy: String
 
+    /// The copy is at most two such steps ahead of the disk.
+    private static let syncBytes = 8 << 20
+    private static let pieceBytes = 1 << 20
+    /// `F_SETPIPE_SZ`, which Swift does not import.
+    private static let setPipeSize: Int32 = 1031
+
+    private struct SyncFailure: Error {
+        let code: Int32
+    }
+
     init(in directory: String) {
         self.directory = directory
         copy = directory + "/data.mdb.compact"
@@ -42,11 +52,13 @@ struct CompactCopy {
     }
 
     /// LMDB writes faster than a disk, and a backlog of gigabytes would delay the log's syncs. So
-    /// the copy passes through a socket, whose reader waits for the disk. Returns an errno or 0.
+    /// the copy passes through a pipe, whose reader waits for the disk. Returns an errno or 0.
     private static func copy(_ environment: LMDBEnvironment, to file: Int32) -> Int32 {
         var ends: [Int32] = [0, 0]
-        let type = Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue)
-        guard unsafe socketpair(AF_UNIX, type, 0, &ends) == 0 else { return errno }
+        guard unsafe pipe(&ends) == 0 else { return errno }
+        // Neither setting changes the result. A larger pipe saves switches between the threads.
+        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
+        _ = fcntl(ends[1], setPipeSize, Int32(pieceBytes))
         let (reader, writer) = (ends[0], ends[1])
         let failure = Mutex<Int32>(0)
         let thread = SystemThread(name: "defragment") {
@@ -61,24 +73,54 @@ struct CompactCopy {
         return drained != 0 ? drained : code
     }
 
-    private static func drain(_ socket: Int32, into file: Int32) -> Int32 {
-        var piece = [UInt8](repeating: 0, count: 1 << 20)
+    /// Each sync runs while the next step is copied.
+    private static func drain(_ pipe: Int32, into file: Int32) -> Int32 {
+        var piece = [UInt8](repeating: 0, count: pieceBytes)
+        let syncs = BackgroundWork<SyncFailure>(named: "defragment")
         var failure: Int32 = 0
         var unsynced = 0
-        while true {
-            let count = unsafe recv(socket, &piece, piece.count, Int32(MSG_WAITALL))
-            if count < 0, errno == EINTR { continue }
-            guard count > 0 else { return count < 0 ? errno : failure }
-            // Read on after an error: on a broken socket, LMDB may wait for ever for a SIGPIPE.
+        while case let count = fill(&piece, from: pipe), count != 0 {
+            guard count > 0 else { return errno }
+            // Read on after an error: on a broken pipe, LMDB may wait for ever for a SIGPIPE.
             guard failure == 0 else { continue }
             failure = write(piece[..<count], to: file)
             // Only a hint: the next sync reports errors.
             _ = cwriteback_start(file)
             unsynced += count
-            guard failure == 0, unsynced >= 16 << 20 else { continue }
+            guard failure == 0, unsynced >= syncBytes else { continue }
             unsynced = 0
-            if fdatasync(file) != 0 { failure = errno }
+            failure = errorNumber { () throws(SyncFailure) in
+                try syncs.start {
+                    fdatasync(file) == 0 ? .success(()) : .failure(SyncFailure(code: errno))
+                }
+            }
         }
+        // The kernel reports a failed write only once, so a later sync would succeed.
+        let synced = errorNumber { () throws(SyncFailure) in try syncs.wait() }
+        return failure != 0 ? failure : synced
+    }
+
+    private static func errorNumber(of body: () throws(SyncFailure) -> Void) -> Int32 {
+        do {
+            try body()
+            return 0
+        } catch {
+            return error.code
+        }
+    }
+
+    /// Returns the bytes read, which are fewer only at the end, or -1 with `errno` set.
+    private static func fill(_ piece: inout [UInt8], from pipe: Int32) -> Int {
+        var filled = 0
+        while filled < piece.count {
+            let count = unsafe piece.withUnsafeMutableBytes {
+                unsafe read(pipe, $0.baseAddress?.advanced(by: filled), $0.count - filled)
+            }
+            if count == 0 { break }
+            if count < 0, errno != EINTR { return -1 }
+            filled += max(count, 0)
+        }
+        return filled
     }
 
     private static func write(_ bytes: ArraySlice<UInt8>, to file: Int32) -> Int32 {
