@@ -19,11 +19,22 @@ package struct SnapshotStatus: Hashable, Sendable {
     package let storageVersion: String
     package let isAuthEnabled: Bool
 
+    /// An array would be hashed and compared one byte at a time.
+    private struct Key: Hashable {
+        let bytes: [UInt8]
+
+        func hash(into hasher: inout Hasher) {
+            unsafe bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
+        }
+
+        static func == (left: Key, right: Key) -> Bool { left.bytes.hasSameBytes(as: right.bytes) }
+    }
+
     /// Reads the whole file, which is untrusted.
     ///
     /// - Parameter countsKeys: Holds every key in memory.
     package init(of file: any DiskFile, countsKeys: Bool = false) throws(SnapshotError) {
-        var keys: Set<[UInt8]> = []
+        var keys: Set<Key> = []
         var checksum = CRC32C()
         var revision: Int64 = 0
         var rowCount = 0
@@ -43,7 +54,7 @@ package struct SnapshotStatus: Hashable, Sendable {
                     rowCount += 1
                     if isKeys, let row = RecordKey(key) {
                         revision = row.revision.main
-                        if countsKeys, let name = Record.key(in: value) {
+                        if countsKeys, let name = Record.key(in: value).map(Key.init) {
                             if row.isTombstone { keys.remove(name) } else { keys.insert(name) }
                         }
                     }
