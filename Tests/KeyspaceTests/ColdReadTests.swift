@@ -23,7 +23,7 @@ import Testing
     /// Applies an entry as a member does, and counts its prefetches.
     private func apply(_ request: InternalRaftRequest, at index: UInt64) throws -> (Outcome, Int) {
         var (work, count) = (1_000, 0)
-        var outcome = keyspace.begin(request, index: index, term: 2, work: &work)
+        var outcome = keyspace.begin(try LogRequest(request), index: index, term: 2, work: &work)
         while outcome == nil {
             if let prefetch = keyspace.takePrefetch(following: { [] }) {
                 keyspace.notePrefetched(try prefetch.run(on: backend.openView()))

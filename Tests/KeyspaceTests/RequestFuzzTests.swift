@@ -79,7 +79,7 @@ import Testing
                 answered += 1
                 let txn = try TxnRequest(serializedBytes: txnBytes, options: .clientRequest)
                 try keyspace.check(txn, maxOps: 128)
-                if txn.isReadOnly { _ = try keyspace.read(txn) }
+                if try KeyRequest.Txn(txn).isReadOnly { _ = try keyspace.read(txn) }
             } catch {
                 refused += 1
             }

@@ -75,7 +75,12 @@ import Testing
             requests.revision = whole.keyspace.revision
             let request = command(&requests)
             var work = 1 + requests.random.below(3)
-            var outcome = sliced.keyspace.begin(request, index: index, term: 1, work: &work)
+            var outcome = sliced.keyspace.begin(
+                try LogRequest(request),
+                index: index,
+                term: 1,
+                work: &work
+            )
             while outcome == nil {
                 pauses += 1
                 #expect(work <= 0)
@@ -133,7 +138,8 @@ import Testing
             ($0.deleteRange.key, $0.deleteRange.rangeEnd) = (bytes("k"), bytes("l"))
         }
         var work = 60
-        #expect(keyspace.begin(deletion, index: 101, term: 2, work: &work) == nil)
+        let entry = try LogRequest(deletion)
+        #expect(keyspace.begin(entry, index: 101, term: 2, work: &work) == nil)
         work = 60
         #expect(keyspace.resume(work: &work)?.changes.count == 100)
         #expect(keyspace.pendingBytes > 0 && keyspace.backlogBytes == 0)

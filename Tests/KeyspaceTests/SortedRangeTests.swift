@@ -132,7 +132,7 @@ import Testing
         }
         var work = 50
         let index = keyspace.consistentIndex + 1
-        var outcome = keyspace.begin(request, index: index, term: 2, work: &work)
+        var outcome = keyspace.begin(try LogRequest(request), index: index, term: 2, work: &work)
         while outcome == nil {
             if let prefetch = keyspace.takePrefetch(following: { [] }) {
                 keyspace.notePrefetched(try prefetch.run(on: backend.openView()))

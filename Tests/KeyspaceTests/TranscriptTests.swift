@@ -94,7 +94,9 @@ import Testing
         case "txn":
             let request = try TxnRequest(jsonString: line.request)
             try keyspace.check(request, maxOps: 128)
-            if request.isReadOnly { return try keyspace.read(request).jsonString() }
+            if try KeyRequest.Txn(request).isReadOnly {
+                return try keyspace.read(request).jsonString()
+            }
             return try text(driver.txn(request))
         case "compact":
             let request = try CompactionRequest(jsonString: line.request)

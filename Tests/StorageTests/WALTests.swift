@@ -277,6 +277,24 @@ import Testing
         #expect(read.entries.count >= Int(acknowledged))
     }
 
+    @Test func `large writes get no zeros ahead, and a power loss takes no synced one`() throws {
+        let disk = MemoryDisk()
+        let wal = try makeWAL(on: disk, segmentSize: 4 << 20)
+        for index: UInt64 in 1...15 {
+            try wal.append(entries(index...index, bytes: 200_000), hardState: nil)
+            try wal.sync()
+            wal.prepareSpare()
+        }
+        #expect(try !disk.list(walDirectory).contains("1.tmp"))
+        #expect(try disk.status(lastSegment(on: disk))?.size == wal.tailPosition)
+        try wal.append(entries(16...16, bytes: 200_000), hardState: nil)
+        try wal.flush()
+        for seed: UInt64 in 1...30 {
+            let read = try WAL.read(on: disk.afterPowerLoss(seed: seed), directory: walDirectory)
+            #expect(read.entries.count >= 15)
+        }
+    }
+
     @Test func `the preallocated spare file becomes the next WAL segment`() throws {
         let disk = MemoryDisk()
         let wal = try makeWAL(on: disk, segmentSize: 1 << 20)

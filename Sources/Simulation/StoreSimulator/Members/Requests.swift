@@ -49,12 +49,12 @@ extension Operation.Request {
         from keyspace: Keyspace
     ) -> Swift.Result<Operation.Response?, EtcdError> {
         Swift.Result { () throws(EtcdError) in
-            switch self {
-            case .range(let range):
-                Operation.Response(.range(try keyspace.range(range.request)), to: self)
-            case .txn:
+            switch (try? LogRequest(raftRequest))?.content {
+            case .keys(.range(let range)):
+                Operation.Response(.range(try keyspace.range(range)), to: self)
+            case .keys(.txn(let txn)):
                 Operation.Response(.txn(try keyspace.read(txn)), to: self)
-            case .put, .delete:
+            default:
                 nil
             }
         }

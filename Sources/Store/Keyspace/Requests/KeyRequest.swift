@@ -28,10 +28,10 @@ package enum KeyRequest: Sendable {
     package struct Put: Sendable {
         package var key: ArraySlice<UInt8> = []
         package var value: ArraySlice<UInt8> = []
-        var lease: Int64 = 0
-        var prevKv = false
-        var ignoreValue = false
-        var ignoreLease = false
+        package var lease: Int64 = 0
+        package var prevKv = false
+        package var ignoreValue = false
+        package var ignoreLease = false
 
         var readsPrevious: Bool { ignoreValue || ignoreLease || prevKv }
     }
@@ -39,21 +39,21 @@ package enum KeyRequest: Sendable {
     package struct Deletion: Sendable {
         package var key: ArraySlice<UInt8> = []
         package var rangeEnd: ArraySlice<UInt8> = []
-        var prevKv = false
+        package var prevKv = false
     }
 
-    struct Comparison: Sendable {
-        var result = Compare.CompareResult.equal
-        var target = Compare.CompareTarget.version
-        var key: ArraySlice<UInt8> = []
-        var rangeEnd: ArraySlice<UInt8> = []
+    package struct Comparison: Sendable {
+        package var result = Compare.CompareResult.equal
+        package var target = Compare.CompareTarget.version
+        package var key: ArraySlice<UInt8> = []
+        package var rangeEnd: ArraySlice<UInt8> = []
         /// The operand of the target. One that was given for another target counts as zero.
-        var number: Int64 = 0
-        var value: ArraySlice<UInt8> = []
+        package var number: Int64 = 0
+        package var value: ArraySlice<UInt8> = []
     }
 
     package struct Txn: Sendable {
-        var compare: [Comparison] = []
+        package var compare: [Comparison] = []
         package var success: [KeyRequest] = []
         package var failure: [KeyRequest] = []
 

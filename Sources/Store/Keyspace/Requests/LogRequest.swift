@@ -13,7 +13,7 @@ package final class LogRequest: Sendable {
     package let data: [UInt8]
     package let id: UInt64
     /// The user whose permissions every member checks when it applies the entry.
-    let identity: AuthIdentity
+    package let identity: AuthIdentity
     package let content: Content
 
     /// A deeper transaction must first pass SwiftProtobuf's limit on nesting.
