@@ -101,8 +101,8 @@ let store: [Target] = [
     .target(
         name: "MemberCommands",
         dependencies: [
-            "DiskIO", "Encoding", "EtcdProto", "Keyspace", "LMDBStore", "Member", "Raft", "Server",
-            "Storage", nioCore, protobuf, logging,
+            "Cryptography", "DiskIO", "Encoding", "EtcdProto", "Keyspace", "LMDBStore", "Member",
+            "Raft", "Server", "Storage", nioCore, protobuf, logging,
         ]
     ),
     .target(name: "Raft", dependencies: ["Encoding"]),

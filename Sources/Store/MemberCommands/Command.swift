@@ -70,7 +70,7 @@ package struct Command: Sendable {
     /// In the order in which `--help` lists them.
     static let all: [Command] = [
         SnapshotCommands.status, SnapshotCommands.restore, SalvageCommand.salvage,
-        SnapshotAtCommand.snapshot, StageCommand.stage, ContentCommands.get, ContentCommands.diff,
+        SnapshotAtCommand.snapshot, StageCommand.stage, ContentCommands.get, DiffCommand.diff,
         UsageCommand.usage, UsersCommand.users, SnapshotAtCommand.compact,
         HashCommand.hashKV, InspectCommand.inspect, CheckCommands.log, CheckCommands.store,
         CheckCommands.snapshot, LogCommands.raiseCommit, TailCommand.tail,

@@ -4,7 +4,7 @@ import Keyspace
 import Member
 import Server
 
-/// `snapshot get` and `snapshot diff`: read a snapshot file without a server.
+/// `snapshot get`: reads a snapshot file without a server.
 enum ContentCommands {
     static let get = Command(
         name: "snapshot get",
@@ -39,33 +39,6 @@ enum ContentCommands {
             )
         }
         try print(Array(found.value) + [UInt8(ascii: "\n")])
-        return .stopped
-    }
-
-    static let diff = Command(
-        name: "snapshot diff",
-        operands: "OLD NEW",
-        operandCount: 2...2,
-        meaning:
-            """
-            List the keys that were added (+), deleted (-) or changed (~) between two snapshot \
-            files.
-            """,
-        flags: [
-            Flag("prefix", .text, "", "Compare only keys with this prefix."), Command.writeOut,
-        ],
-        examples: [
-            "etcd-member snapshot diff before.db after.db --prefix /registry/pods/",
-            "etcd-member snapshot diff before.db after.db -w json",
-        ]
-    ) { call throws(Fatal) in
-        let prefix = call.flags.value("prefix")
-        let paths = call.flags.operands.map(call.path)
-        var old = try SortedKeys(of: keyspace(in: paths[0], call), beginningWith: prefix)
-        var new = try SortedKeys(of: keyspace(in: paths[1], call), beginningWith: prefix)
-        while let difference = try nextDifference(&old, &new) {
-            try print(Array(difference.text(call.format).utf8))
-        }
         return .stopped
     }
 
@@ -124,33 +97,6 @@ enum ContentCommands {
         }
     }
 
-    /// A key that differs between the two snapshots.
-    private struct Difference {
-        let key: Data
-        let before: KeyValue?
-        let after: KeyValue?
-
-        func text(_ format: OutputFormat) -> String {
-            let sign = before == nil ? "+" : after == nil ? "-" : "~"
-            guard format == .json else { return "\(sign) \(name(of: key))\n" }
-            // Keys and values are binary, so they are Base64-encoded, as in etcdctl.
-            let values = [("key", key), ("before", before?.value), ("after", after?.value)]
-                .compactMap { name, bytes in
-                    bytes.map { "\"\(name)\":\"\($0.base64EncodedString())\"" }
-                }
-            // A caller that restores keys needs to know whether each was modified since, and
-            // whether it has a lease.
-            let lease = [before, after].compactMap { $0?.lease }.first { $0 != 0 }
-            let numbers = [("modRevision", before?.modRevision), ("lease", lease)]
-                .compactMap { name, number in number.map { "\"\(name)\":\($0)" } }
-            var fields = (values + numbers).joined(separator: ",")
-            if let before, let after, before.createRevision != after.createRevision {
-                fields += ",\"recreated\":true"
-            }
-            return "{\"change\":\"\(sign)\",\(fields)}\n"
-        }
-    }
-
     /// The key on one line, safe for a terminal. Bytes that are not text are escaped, as in `\x0a`.
     static func name(of key: Data) -> String {
         let isText = key.allSatisfy { $0 >= 0x20 && $0 != 0x7F }
@@ -160,23 +106,6 @@ enum ContentCommands {
             return (byte < 0x10 ? "\\x0" : "\\x") + String(byte, radix: 16)
         }
         .joined()
-    }
-
-    private static func nextDifference(
-        _ old: inout SortedKeys,
-        _ new: inout SortedKeys
-    ) throws(Fatal) -> Difference? {
-        while true {
-            let keys = [old.first?.key, new.first?.key].compactMap(\.self)
-            guard let key = keys.min(by: { $0.lexicographicallyPrecedes($1) }) else { return nil }
-            let before = old.first?.key == key ? old.first : nil
-            let after = new.first?.key == key ? new.first : nil
-            if before != nil { try old.removeFirst() }
-            if after != nil { try new.removeFirst() }
-            if before?.value != after?.value {
-                return Difference(key: key, before: before, after: after)
-            }
-        }
     }
 }
 

@@ -61,12 +61,7 @@ package final class PointInTimeView: BackendView {
         from start: RecordKey?,
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError) {
-        let compacted = try baseCompactRevision()
-        guard compacted <= revision else {
-            throw DeltaRows.corruption(
-                "revision \(revision) is compacted; the oldest available revision is \(compacted)"
-            )
-        }
+        let compacted = try baseCompactRevision(keeping: revision)
         var last: Int64 = 0
         var continues = true
         var isDamaged = false
@@ -118,8 +113,9 @@ package final class PointInTimeView: BackendView {
         leasesInUse.withLock { $0 = inUse }
     }
 
-    /// The base's highest scheduled or finished compaction revision, at least 1.
-    private func baseCompactRevision() throws(BackendError) -> Int64 {
+    /// The base's highest scheduled or finished compaction revision, at least 1. Throws if it is
+    /// above `revision`.
+    package func baseCompactRevision(keeping revision: Int64) throws(BackendError) -> Int64 {
         var last: Int64 = 1
         for mark in [MetaKey.scheduledCompaction, MetaKey.finishedCompaction] {
             try base.scan(.meta, from: mark) { key, value in
@@ -128,6 +124,11 @@ package final class PointInTimeView: BackendView {
                 }
                 return false
             }
+        }
+        guard last <= revision else {
+            throw DeltaRows.corruption(
+                "revision \(revision) is compacted; the oldest available revision is \(last)"
+            )
         }
         return last
     }
