@@ -1,6 +1,10 @@
+import BackupJobs
+import ClusterAPI
 import ClusterModel
 import Controller
 import DiskIO
+import EtcdClient
+import EtcdProto
 import ProcessesAndFiles
 
 // What a test double does with the requests that its test is not about.
@@ -60,11 +64,39 @@ extension SnapshotTools {
     }
 
     func difference(
-        _ old: String,
-        _ new: String,
-        prefix: String,
+        _ old: ComparedFiles,
+        _ new: ComparedFiles,
+        in spans: [KeySpan],
         asJSON: Bool
     ) async throws(OperatorError) -> any DiskFile {
-        throw OperatorError(.refused, "these tools cannot compare snapshots", at: old)
+        throw OperatorError(.refused, "these tools cannot compare snapshots", at: old.path)
     }
+}
+
+extension JobClient {
+    private var refusal: MemberError { MemberError(.refused, "this request is not served") }
+
+    func watch(
+        from revision: Int64,
+        inFragments: Bool,
+        _ receive: ([WatchResponse]) async -> Bool
+    ) async throws(MemberError) {
+        throw refusal
+    }
+    func readSnapshot(
+        _ content: SnapshotContent,
+        _ receive: (SnapshotPiece) async -> Bool
+    ) async throws(MemberError) {
+        throw refusal
+    }
+    func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse { throw refusal }
+    func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse { throw refusal }
+    func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse {
+        throw refusal
+    }
+    func leases() async throws(MemberError) -> [Int64] { throw refusal }
+    func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]] { throw refusal }
+    func revoke(_ lease: Int64) async throws(MemberError) { throw refusal }
+    func authRevision() async -> UInt64? { nil }
+    func close() async {}
 }

@@ -89,8 +89,6 @@ private struct WatchedMember: JobClient {
     let events: [EtcdProto.Event]
     let compacted: Int64
 
-    private var refusal: MemberError { MemberError(.refused, "only watches are served") }
-
     func watch(
         from revision: Int64,
         inFragments: Bool,
@@ -105,21 +103,4 @@ private struct WatchedMember: JobClient {
         }
         _ = await receive([WatchResponse(), response])
     }
-
-    func readSnapshot(
-        _ content: SnapshotContent,
-        _ receive: (SnapshotPiece) async -> Bool
-    ) async throws(MemberError) {
-        throw refusal
-    }
-    func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse { throw refusal }
-    func txn(_ request: TxnRequest) async throws(MemberError) -> TxnResponse { throw refusal }
-    func timeToLive(of lease: Int64) async throws(MemberError) -> LeaseTimeToLiveResponse {
-        throw refusal
-    }
-    func leases() async throws(MemberError) -> [Int64] { throw refusal }
-    func keys(of lease: Int64) async throws(MemberError) -> [[UInt8]] { throw refusal }
-    func revoke(_ lease: Int64) async throws(MemberError) { throw refusal }
-    func authRevision() async -> UInt64? { nil }
-    func close() async {}
 }

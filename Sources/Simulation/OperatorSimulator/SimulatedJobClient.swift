@@ -1,4 +1,5 @@
 import BackupJobs
+import ClusterAPI
 import Controller
 import EtcdClient
 import EtcdProto
@@ -91,7 +92,7 @@ private struct SimulatedJobClient: JobClient {
         }
     }
 
-    /// Returns only the count, or all keys from the first on, which is all that the jobs use.
+    /// Returns the count, a page of pairs, or all keys from the first on, which the jobs use.
     func range(_ request: RangeRequest) async throws(MemberError) -> RangeResponse {
         let replica = try await current()
         var response = RangeResponse()
@@ -100,7 +101,19 @@ private struct SimulatedJobClient: JobClient {
         let start = String(decoding: request.key, as: UTF8.self)
         let end = String(decoding: request.rangeEnd, as: UTF8.self)
         response.count = Int64(replica.story.store.keys.count { $0 >= start && $0 < end })
-        guard request.keysOnly else { return response }
+        if request.countOnly { return response }
+        guard request.keysOnly else {
+            let commands = replica.commands()
+            let then = SimulatedSnapshot(commands).upTo(request.revision)
+            for case .begin in commands.dropFirst(then.commands.count) {
+                throw MemberError(.unclear, "a restore has compacted the revision")
+            }
+            let span = KeySpan(key: Array(request.key), rangeEnd: Array(request.rangeEnd))
+            let pairs = then.pairs.filter { span.contains($0.key) }
+            response.kvs = Array(pairs.prefix(Int(request.limit)))
+            response.more = response.kvs.count < pairs.count
+            return response
+        }
         let keys = SimulatedSnapshot(replica.commands()).creations.filter { $0.key >= start }
         // Short pages make the caller ask for more.
         response.kvs = keys.prefix(min(3, Int(request.limit))).map { key, revision in

@@ -82,6 +82,17 @@ package struct SimulatedSnapshot {
         return revisions.filter { story.store[$0.key] != nil }
     }
 
+    /// The keys in order, with their values and mod revisions.
+    var pairs: [KeyValue] {
+        let revisions = modRevisions
+        return story.store.sorted { $0.key < $1.key }.map { key, value in
+            var pair = KeyValue()
+            (pair.key, pair.value) = (Data(key.utf8), Data(value.utf8))
+            pair.modRevision = revisions[key] ?? 0
+            return pair
+        }
+    }
+
     /// The revision at which each key was created, in the order of the keys.
     var creations: [(key: String, revision: Int64)] {
         var story = Replica.AppliedState()

@@ -1,9 +1,12 @@
 import Adapters
+import ClusterAPI
 import Controller
 import DiskIO
+import EtcdProto
 import FoundationEssentials
 import ProcessesAndFiles
 import SimulationKit
+import SwiftProtobuf
 
 /// The commands of `etcd-member` that read snapshot files.
 struct SimulatedSnapshotTools: SnapshotTools {
@@ -21,14 +24,20 @@ struct SimulatedSnapshotTools: SnapshotTools {
         to revision: Int64,
         as output: String
     ) async throws(OperatorError) {
-        let limit = world.site?.bug == .dropsLastChange ? revision - 1 : revision
         try run { () throws(DiskError) in
-            var snapshot = try read(base).upTo(limit)
-            for name in try disk.list(deltas).sorted() {
-                snapshot = snapshot.applying(try disk.read("\(deltas)/\(name)"), upTo: limit)
-            }
-            try disk.replace(output, with: snapshot.streamed)
+            try disk.replace(output, with: read(base, deltas, upTo: revision).streamed)
         }
+    }
+
+    private func read(_ base: String, _ deltas: String, upTo revision: Int64) throws(DiskError)
+        -> SimulatedSnapshot
+    {
+        let limit = world.site?.bug == .dropsLastChange ? revision - 1 : revision
+        var snapshot = try read(base).upTo(limit)
+        for name in try disk.list(deltas).sorted() {
+            snapshot = snapshot.applying(try disk.read("\(deltas)/\(name)"), upTo: limit)
+        }
+        return snapshot
     }
 
     func revokeLeases(
@@ -74,29 +83,46 @@ struct SimulatedSnapshotTools: SnapshotTools {
     }
 
     func difference(
-        _ old: String,
-        _ new: String,
-        prefix: String,
+        _ old: ComparedFiles,
+        _ new: ComparedFiles,
+        in spans: [KeySpan],
         asJSON: Bool
     ) async throws(OperatorError) -> any DiskFile {
         try run { () throws(DiskError) in
-            let present = try read(old)
-            let (from, to) = (present.story.store, try read(new).story.store)
-            let revisions = present.modRevisions
+            let (from, to) = (try pairs(in: old), try pairs(in: new))
+            let keys = Set(from.keys).union(to.keys).sorted { $0.lexicographicallyPrecedes($1) }
             var lines: [UInt8] = []
-            for key in Set(from.keys).union(to.keys).sorted()
-            where key.hasPrefix(prefix) && from[key] != to[key] {
+            for key in keys where from[key]?.value != to[key]?.value {
+                guard spans.contains(where: { $0.contains(key) }) else { continue }
                 let change = Change(
                     change: from[key] == nil ? "+" : to[key] == nil ? "-" : "~",
-                    key: Data(key.utf8),
-                    after: to[key].map { Data($0.utf8) },
-                    modRevision: revisions[key]
+                    key: key,
+                    after: to[key]?.value,
+                    modRevision: from[key]?.modRevision
                 )
                 lines += JSON.encode(change, pretty: false) + [UInt8(ascii: "\n")]
             }
-            try disk.replace(new + ".out", with: lines)
-            return try disk.open(new + ".out", .read)
+            try disk.replace(new.path + ".out", with: lines)
+            return try disk.open(new.path + ".out", .read)
         }
+    }
+
+    private func pairs(in files: ComparedFiles) throws(DiskError) -> [Data: KeyValue] {
+        var pairs: [KeyValue] = []
+        if try disk.status(files.path)?.isDirectory == true {
+            for name in try disk.list(files.path) {
+                let bytes = try disk.read("\(files.path)/\(name)")
+                guard let page = try? RangeResponse(serializedBytes: bytes) else {
+                    fatalError("a saved range response cannot be decoded")
+                }
+                pairs += page.kvs
+            }
+        } else if let deltas = files.deltas {
+            pairs = try read(files.path, deltas, upTo: files.revision ?? .max).pairs
+        } else {
+            pairs = try read(files.path).upTo(files.revision ?? .max).pairs
+        }
+        return Dictionary(uniqueKeysWithValues: pairs.map { ($0.key, $0) })
     }
 
     private func read(_ path: String) throws(DiskError) -> SimulatedSnapshot {

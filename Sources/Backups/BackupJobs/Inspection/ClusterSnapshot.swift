@@ -1,5 +1,6 @@
 import Adapters
 import Backup
+import ClusterAPI
 package import Controller
 package import DiskIO
 import ProcessesAndFiles
@@ -34,7 +35,7 @@ package enum ClusterSnapshot {
     package func write(to path: String, tell: (String) -> Void) async throws(OperatorError) {
         switch self {
         case .past(let past): try await past.write(to: path, tell: tell)
-        case .present(let present): _ = try await present.write(to: path, tell: tell)
+        case .present(let present): try await present.write(to: path, tell: tell)
         case .file(let file): try await file.write(to: path, verifies: true, tell: tell)
         }
     }
@@ -46,26 +47,23 @@ package enum ClusterSnapshot {
         return OperatorError(error.code, what, at: place, remedy: error.remedy)
     }
 
-    /// Writes the snapshots into `folder`, and runs a tool that verifies them as it reads.
-    private static func inspect(
-        _ snapshots: [ClusterSnapshot],
+    /// Writes the snapshot into `folder`, and runs a tool that verifies it as it reads.
+    private func inspect(
         in folder: String,
         tell: (String) -> Void,
-        with tool: (SnapshotReader, _ paths: [String]) async throws(OperatorError) -> any DiskFile
+        with tool: (SnapshotReader, _ path: String) async throws(OperatorError) -> any DiskFile
     ) async throws(OperatorError) -> any DiskFile {
-        let paths = snapshots.indices.map { "\(folder)/\($0).db" }
-        for (snapshot, path) in zip(snapshots, paths) {
-            if case .file(let file) = snapshot {
-                try await file.write(to: path, verifies: false, tell: tell)
-            } else {
-                try await snapshot.write(to: path, tell: tell)
-            }
+        let path = folder + "/0.db"
+        if case .file(let file) = self {
+            try await file.write(to: path, verifies: false, tell: tell)
+        } else {
+            try await write(to: path, tell: tell)
         }
         tell("reading the keys")
         do throws(OperatorError) {
-            return try await tool(try SnapshotReader(memberBinary: nil), paths)
+            return try await tool(try SnapshotReader(memberBinary: nil), path)
         } catch {
-            throw zip(snapshots, paths).reduce(error) { $1.0.rename($1.1, of: folder, in: $0) }
+            throw rename(path, of: folder, in: error)
         }
     }
 
@@ -116,9 +114,8 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        try await Self.inspect([self], in: folder, tell: tell) {
-            (reader, paths) async throws(OperatorError) in
-            try await reader.value(of: key, in: paths[0])
+        try await inspect(in: folder, tell: tell) { (reader, path) async throws(OperatorError) in
+            try await reader.value(of: key, in: path)
         }
     }
 
@@ -130,9 +127,8 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        try await Self.inspect([self], in: folder, tell: tell) {
-            (reader, paths) async throws(OperatorError) in
-            try await reader.usage(of: paths[0], options)
+        try await inspect(in: folder, tell: tell) { (reader, path) async throws(OperatorError) in
+            try await reader.usage(of: path, options)
         }
     }
 
@@ -144,9 +140,40 @@ package enum ClusterSnapshot {
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> any DiskFile {
-        try await Self.inspect([self, other], in: folder, tell: tell) {
-            (reader, paths) async throws(OperatorError) in
-            try await reader.difference(paths[0], paths[1], prefix: prefix, asJSON: asJSON)
+        let spans = [KeySpan(prefix: Array(prefix.utf8))]
+        let (first, second) = (folder + "/0.db", folder + "/1.db")
+        var old: ComparedFiles
+        var new: ComparedFiles
+        if case .past(let from) = self, case .past(let to) = other,
+            let later = from.coveringBoth(to)
+        {
+            old = try await later.fetchForComparison(to: first, tell: tell)
+            new = old
+            (old.revision, new.revision) = (from.revision, to.revision)
+        } else {
+            old = try await fetch(spans, to: first, tell: tell)
+            new = try await other.fetch(spans, to: second, tell: tell)
+        }
+        tell("reading the keys")
+        do throws(OperatorError) {
+            let reader = try SnapshotReader(memberBinary: nil)
+            return try await reader.difference(old, new, in: spans, asJSON: asJSON)
+        } catch {
+            throw other.rename(second, of: folder, in: rename(first, of: folder, in: error))
+        }
+    }
+
+    /// Fetches at least the keys in `spans`.
+    private func fetch(_ spans: [KeySpan], to path: String, tell: (String) -> Void)
+        async throws(OperatorError) -> ComparedFiles
+    {
+        switch self {
+        case .past(let past): return try await past.fetchForComparison(to: path, tell: tell)
+        case .present(let present):
+            return try await present.fetch(spans, to: path, tell: tell).files
+        case .file(let file):
+            try await file.write(to: path, verifies: false, tell: tell)
+            return ComparedFiles(path, isVerified: false)
         }
     }
 }

@@ -353,6 +353,7 @@ package struct PastSnapshot {
     func write(
         to path: String,
         with tools: (any SnapshotTools)?,
+        isDurable: Bool = true,
         tell: (String) -> Void
     ) async throws(OperatorError) {
         let disk = host.disk
@@ -376,7 +377,7 @@ package struct PastSnapshot {
                     if let text { tell(text) }
                 }
             }
-            try onDisk { () throws(DiskError) in try file.sync() }
+            if isDurable { try onDisk { () throws(DiskError) in try file.sync() } }
             guard !isBackup, let tools else { return }
             let replay = Replay(path: path, work: work, disk: disk, snapshots: tools)
             try await complete(with: replay, tell: tell)

@@ -63,37 +63,21 @@ package struct PrefixRestore {
         self.spans = spans
         let present = try PresentSnapshot(of: cluster)
         let (now, then) = (folder + "/now.db", folder + "/then.db")
-        // Fetch first, as the store may be slow: keys written after the live snapshot are skipped.
-        try await past.write(to: then, tell: tell)
-        endpoint = try await present.write(to: now, tell: tell)
+        // Fetch first, as the store may be slow: keys written after they are read are skipped.
+        let earlier = try await past.fetchForComparison(to: then, tell: tell)
+        let live = try await present.fetch(spans, to: now, tell: tell)
+        endpoint = live.url
         tell("comparing keys")
         let reader = try host.snapshots(nil)
-        changes = try await reader.difference(
-            now,
-            then,
-            prefix: Self.prefix(of: spans),
-            asJSON: true
-        )
+        changes = try await reader.difference(live.files, earlier, in: spans, asJSON: true)
         for (scope, spans) in guarded {
             guard let removed = try countOfRemovals(in: spans) else { continue }
-            let revision = try await reader.facts(of: now).hashRevision
+            let revision =
+                if let read = live.revision { read } else {
+                    try await reader.facts(of: now).hashRevision
+                }
             try await refuseToEmpty(spans, scope, removed, at: revision)
         }
-    }
-
-    /// The longest UTF-8 prefix that all keys in `spans` share.
-    private static func prefix(of spans: [KeySpan]) -> String {
-        var bytes = spans[0].start.prefix { $0 != 0 }
-        func coversAll(_ outer: KeySpan) -> Bool { KeySpan.merging([outer] + spans) == [outer] }
-        while !bytes.isEmpty {
-            if let text = String(validating: bytes, as: UTF8.self),
-                coversAll(KeySpan(prefix: Array(bytes)))
-            {
-                return text
-            }
-            bytes.removeLast()
-        }
-        return ""
     }
 
     /// The number of keys that did not exist at the target time; nil if none would be deleted, or
@@ -117,16 +101,11 @@ package struct PrefixRestore {
         at revision: Int64
     ) async throws(OperatorError) {
         let client = client()
-        var count: Int64 = 0
-        for span in spans {
-            var request = RangeRequest()
-            (request.key, request.rangeEnd) = (Data(span.start), Data(span.rangeEnd))
-            (request.revision, request.countOnly) = (revision, true)
-            do throws(MemberError) {
-                count += try await client.range(request).count
-            } catch {
-                throw OperatorError(.member, "\(error)", remedy: "try again")
-            }
+        let count: Int64
+        do throws(MemberError) {
+            count = try await client.count(in: spans, at: revision)
+        } catch {
+            throw OperatorError(.member, "\(error)", remedy: "try again")
         }
         await client.close()
         guard removed < count else {

@@ -1,7 +1,9 @@
 import Adapters
+package import ClusterAPI
 package import Controller
 package import DiskIO
 import EtcdProto
+import FoundationEssentials
 
 /// The output of `etcd-member hashkv` for a snapshot file.
 package struct SnapshotFacts: Decodable, Sendable {
@@ -43,6 +45,22 @@ extension SnapshotFacts {
     }
 }
 
+/// The files of one side of a comparison.
+package struct ComparedFiles: Hashable, Sendable {
+    /// A snapshot, or a directory of encoded `RangeResponse`s from one revision.
+    package let path: String
+    /// Whether the snapshot's checksum is known to be right.
+    package let isVerified: Bool
+    /// A directory of files with the changes since the snapshot, applied in name order.
+    package var deltas: String?
+    /// The last revision of the snapshot and the changes that counts; nil for all.
+    package var revision: Int64?
+
+    package init(_ path: String, isVerified: Bool = true) {
+        (self.path, self.isVerified) = (path, isVerified)
+    }
+}
+
 /// Operations on snapshot files, which may be arbitrarily large and from untrusted sources.
 package protocol SnapshotTools: Sendable {
     func facts(of path: String) async throws(OperatorError) -> SnapshotFacts
@@ -74,11 +92,11 @@ package protocol SnapshotTools: Sendable {
     /// Returns a file that lists the keys without leases and their creation revisions, as JSON.
     func creations(in path: String) async throws(OperatorError) -> any DiskFile
 
-    /// Returns a file that lists the keys that differ between two snapshots, one per line.
+    /// Returns a file that lists the keys that differ in some ranges, one per line.
     func difference(
-        _ old: String,
-        _ new: String,
-        prefix: String,
+        _ old: ComparedFiles,
+        _ new: ComparedFiles,
+        in spans: [KeySpan],
         asJSON: Bool
     ) async throws(OperatorError) -> any DiskFile
 }
@@ -156,14 +174,24 @@ package struct SnapshotReader: SnapshotTools {
     }
 
     package func difference(
-        _ old: String,
-        _ new: String,
-        prefix: String,
+        _ old: ComparedFiles,
+        _ new: ComparedFiles,
+        in spans: [KeySpan],
         asJSON: Bool
     ) async throws(OperatorError) -> any DiskFile {
-        let format = asJSON ? "json" : "simple"
-        let options = ["--prefix=\(prefix)", "--write-out", format]
-        return try await output(of: ["snapshot", "diff", old, new] + options, beside: new)
+        let ranges = spans.map { span in
+            "\(Data(span.start).base64EncodedString()):\(Data(span.rangeEnd).base64EncodedString())"
+        }
+        var arguments = [
+            "snapshot", "diff", old.path, new.path, "--ranges=\(ranges.joined(separator: ","))",
+            "--scratch=\(new.path).values", "--write-out", asJSON ? "json" : "simple",
+        ]
+        for (side, files) in [("old", old), ("new", new)] {
+            if let deltas = files.deltas { arguments.append("--\(side)-deltas=\(deltas)") }
+            if let last = files.revision { arguments.append("--\(side)-revision=\(last)") }
+        }
+        if old.isVerified, new.isVerified { arguments.append("--skip-hash-check") }
+        return try await output(of: arguments, beside: new.path)
     }
 
     /// Returns a file with the output of `snapshot usage` as JSON.
