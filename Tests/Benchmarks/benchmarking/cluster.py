@@ -8,14 +8,15 @@ import subprocess
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import cached_property
 from http.client import HTTPConnection, HTTPSConnection
 from pathlib import Path
-from ssl import create_default_context
+from ssl import SSLContext, create_default_context
 
-from . import MIB, Failed, processes, traffic
+from . import MIB, Failed, processes, traffic, users
 from .commands import Command, daemon, last_lines, output_of, started
-from .network import create_certificate, is_free
-from .rpc import Connection, Endpoint, Message, field, tls_context
+from .network import create_certificate, create_client_certificate, is_free
+from .rpc import Connection, Endpoint, Message, tls_context
 from .servers import Server
 
 PORTS_PER_MEMBER = 3
@@ -33,18 +34,34 @@ class Setup:
     quota: int = 8 << 30
     # Seconds that a member may take to respond, and half of it to start.
     timeout: float = 60
+    # With `tls`: clients and peers need certificates, and `running` enables authentication.
+    has_users: bool = False
 
     def __post_init__(self) -> None:
         if self.tls:
             create_certificate(self.scratch)
+        for name, subject in users.SUBJECTS.items() if self.has_users else ():
+            create_client_certificate(self.scratch, name, subject)
 
     @property
     def certificate(self) -> Path | None:
         return self.scratch / "tls.crt" if self.tls else None
 
-    def endpoint(self, port: int) -> Endpoint:
-        tls = tls_context(self.certificate) if self.certificate else None
-        return Endpoint(port, tls=tls, timeout=self.timeout)
+    def key_pair(self, user: str) -> tuple[Path, Path]:
+        return self.scratch / f"{user}.crt", self.scratch / f"{user}.key"
+
+    @cached_property
+    def contexts(self) -> dict[str, SSLContext]:
+        """For gRPC, by user."""
+        if not self.certificate:
+            return {}
+        contexts = {user: tls_context(self.certificate) for user in (users.ROOT, users.CLIENT)}
+        for user, context in contexts.items() if self.has_users else ():
+            context.load_cert_chain(*self.key_pair(user))
+        return contexts
+
+    def endpoint(self, port: int, user: str = users.ROOT) -> Endpoint:
+        return Endpoint(port, tls=self.contexts.get(user), timeout=self.timeout)
 
     def data_directory(self, port: int) -> Path:
         return self.scratch / "cluster" / f"m{port}.etcd"
@@ -52,9 +69,12 @@ class Setup:
     def url(self, port: int) -> str:
         return f"{'https' if self.tls else 'http'}://127.0.0.1:{port}"
 
-    def client_flags(self, members: "list[Member]") -> list[str]:
+    def client_flags(self, members: "list[Member]", user: str = users.CLIENT) -> list[str]:
         """For etcdctl and benchmark."""
         flags = ["--endpoints=" + ",".join(self.url(member.port) for member in members)]
+        if self.has_users:
+            certificate, key = self.key_pair(user)
+            flags += [f"--cert={certificate}", f"--key={key}"]
         return flags + ([f"--cacert={self.certificate}"] if self.tls else [])
 
 
@@ -73,10 +93,17 @@ class Member:
     port: int
     process: "subprocess.Popen[bytes]"
     log: Path
+    # It refuses linearizable reads.
+    is_learner: bool = False
 
     @property
     def endpoint(self) -> Endpoint:
         return self.setup.endpoint(self.port)
+
+    @property
+    def client(self) -> Endpoint:
+        """For a load. If the cluster has users, `endpoint` is root's and this is not."""
+        return self.setup.endpoint(self.port, users.CLIENT)
 
     def connect(self) -> Connection:
         return self.endpoint.connect()
@@ -92,16 +119,19 @@ class Member:
     def anonymous_mib(self) -> float:
         return processes.anonymous_mib(self.process.pid)
 
+    def http(self) -> HTTPConnection:
+        """A client of the metrics and the JSON gateway."""
+        setup, port = self.setup, self.port + 2
+        if not setup.tls:
+            return HTTPConnection("127.0.0.1", port, timeout=setup.timeout)
+        context = create_default_context(cafile=setup.certificate)
+        if setup.has_users:
+            context.load_cert_chain(*setup.key_pair(users.NAMELESS))
+        return HTTPSConnection("127.0.0.1", port, timeout=setup.timeout, context=context)
+
     def snapshots_received(self) -> float:
         """Transfers from a leader since the member started, including failed ones."""
-        port, certificate = self.port + 2, self.setup.certificate
-        client = (
-            HTTPSConnection("127.0.0.1", port, context=create_default_context(cafile=certificate))
-            if certificate
-            else HTTPConnection("127.0.0.1", port)
-        )
-        client.timeout = self.setup.timeout
-        with contextlib.closing(client):
+        with contextlib.closing(self.http()) as client:
             client.request("GET", "/metrics")
             metrics = client.getresponse().read().decode()
         pattern = r"^etcd_network_snapshot_receive_(?:success|failures)\S* (\S+)$"
@@ -166,9 +196,10 @@ class Cluster:
                 time.sleep(0.05)
 
     def catch_up(self) -> None:
-        """Returns when every member has applied every acknowledged write."""
+        """Returns when every voter has applied every acknowledged write."""
         for member in self.members:
-            member.call("KV/Range", field(1, b"/absent"))
+            if not member.is_learner:
+                member.call("KV/Range", traffic.ABSENT)
 
     def fill(self, keys: int, value_bytes: int = 1024) -> None:
         """Writes those of the first `keys` data keys that are missing."""
@@ -218,6 +249,9 @@ def serving_flags(setup: Setup, port: int) -> list[str]:
         for name in ("cert-file", "peer-cert-file", "peer-trusted-ca-file"):
             flags[name] = str(setup.certificate)
         flags["key-file"] = flags["peer-key-file"] = str(setup.scratch / "tls.key")
+    if setup.has_users:
+        flags["trusted-ca-file"] = str(setup.certificate)
+        flags["client-cert-auth"] = flags["peer-client-cert-auth"] = "true"
     return [f"--{name}={value}" for name, value in flags.items()]
 
 
@@ -237,6 +271,9 @@ def running(setup: Setup, server: Server, size: int, restore: Command = ()) -> I
         for port in cluster.ports:
             cluster.launch(port)
         cluster.wait_for_leader()
+        if setup.has_users:
+            users.enable(cluster.leader.endpoint, cluster.leader.client)
+            cluster.catch_up()
         yield cluster
     finally:
         cluster.kill(*cluster.members)

@@ -1,15 +1,21 @@
-"""Runs etcd's benchmark and h2load. Both exit with 0 after errors, so their output is checked."""
+"""Runs etcd's benchmark, h2load or the pipelines.
+
+The two programs exit with 0 after errors, so their output is checked.
+"""
 
 import contextlib
 import math
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import Failed
 from .cluster import Cluster, Member
 from .commands import output_of, started
 from .figures import percentile
-from .rpc import framed
+from .pipeline import WINDOW_BITS, Client, run_clients
+from .processes import cores
+from .rpc import framed, header_size
+from .traffic import ABSENT
 
 GRPC_HEADERS = ["-Hcontent-type: application/grpc", "-Hte: trailers"]
 
@@ -19,6 +25,10 @@ class Load:
     operations: int
     seconds: float
     p99: float | None
+    # The cores that the generator could have used.
+    cores: int = 1
+    # The most anonymous memory, in bytes, of a command that did the work without the members.
+    command_peak: float | None = None
 
 
 def connections(clients: int, members: list[Member]) -> int:
@@ -31,7 +41,8 @@ def benchmark(cluster: Cluster, clients: int, operations: int, arguments: list[s
     command = [str(cluster.setup.benchmark), *cluster.setup.client_flags(cluster.members)]
     command += [f"--clients={clients}", f"--conns={connections(clients, cluster.members)}"]
     with started([*command, "--precise", *arguments]) as process:
-        return parse_benchmark(output_of("benchmark", process), operations)
+        load = parse_benchmark(output_of("benchmark", process), operations)
+    return replace(load, cores=cores())
 
 
 def parse_benchmark(output: str, operations: int) -> Load:
@@ -47,8 +58,50 @@ def parse_benchmark(output: str, operations: int) -> Load:
     return Load(done, float(seconds["Total"]), float(seconds.get("99%", seconds["Slowest"])))
 
 
-def h2load(members: list[Member], clients: int, count: int, method: str, request: bytes) -> Load:
-    """Repeats one request about `count` times, with one process for each member."""
+def pipelined(
+    members: list[Member], method: str, clients: list[Client], streaming: bool = False
+) -> Load:
+    """Spreads the clients over the members. With `streaming`, each stays on one stream."""
+    count = connections(len(clients), members)
+    shares = [(members[n % len(members)].client, clients[n::count]) for n in range(count)]
+    seconds, latencies = run_clients(shares, method, streaming)
+    return Load(len(latencies), seconds, percentile(latencies, 99))
+
+
+def send_all(members: list[Member], clients: int, method: str, requests: list[bytes]) -> Load:
+    """For requests whose effect the caller checks."""
+    remaining = iter(requests)
+
+    def client() -> Client:
+        for request in remaining:
+            _ = yield request
+
+    return pipelined(members, method, [client() for _ in range(clients)])
+
+
+def repeat(members: list[Member], clients: int, count: int, request: bytes, size: int) -> Load:
+    """Repeats a range whose response has `size` bytes after its header."""
+    # h2load takes the least CPU time, but it cannot present a certificate.
+    if not members[0].setup.has_users:
+        return h2load(members, clients, count, "KV/Range", request, size)
+    turns = iter(range(max(clients, count)))
+
+    def client() -> Client:
+        for _ in turns:
+            start, length = yield request
+            if (found := length - header_size(start)) != size:
+                raise Failed(f"a response has {found} bytes after its header, not {size}")
+
+    return pipelined(members, "KV/Range", [client() for _ in range(clients)])
+
+
+def h2load(
+    members: list[Member], clients: int, count: int, method: str, request: bytes, body_size: int = 0
+) -> Load:
+    """Repeats one request about `count` times, with one process for each member.
+
+    Without `body_size`, the bytes after a range's header, it first sends each member the request.
+    """
     setup = members[0].setup
     body = setup.scratch / "request"
     body.write_bytes(framed(request))
@@ -56,7 +109,10 @@ def h2load(members: list[Member], clients: int, count: int, method: str, request
     streams = clients // total_connections
     per_connection = max(streams, count // total_connections)
     # h2load ignores grpc-status. A failed call has no message, so bytes are missing instead.
-    sizes = [len(framed(member.call(method, request))) for member in members]
+    sizes = [
+        len(framed(member.call(method, ABSENT if body_size else request))) + body_size
+        for member in members
+    ]
     spans: list[tuple[int, int]] = []
     with contextlib.ExitStack() as stack:
         runs = []
@@ -65,7 +121,7 @@ def h2load(members: list[Member], clients: int, count: int, method: str, request
             log = setup.scratch / f"h2load-{index}.log"
             log.unlink(missing_ok=True)
             command = ["h2load", f"-n{share * per_connection}", f"-c{share}", f"-m{streams}"]
-            command += [*GRPC_HEADERS, f"--data={body}"]
+            command += [*GRPC_HEADERS, f"--data={body}", f"-w{WINDOW_BITS}", f"-W{WINDOW_BITS}"]
             command += [f"--log-file={log}", f"{setup.url(member.port)}/etcdserverpb.{method}"]
             runs.append((stack.enter_context(started(command)), share * per_connection, log))
         for (process, requests, log), size in zip(runs, sizes):
@@ -74,7 +130,7 @@ def h2load(members: list[Member], clients: int, count: int, method: str, request
             spans += [(int(row[0]), int(row[0]) + int(row[2])) for row in rows]
     microseconds = max(end for _, end in spans) - min(start for start, _ in spans)
     latencies = [(end - start) / 1e6 for start, end in spans]
-    return Load(len(spans), microseconds / 1e6, percentile(latencies, 99))
+    return Load(len(spans), microseconds / 1e6, percentile(latencies, 99), len(members))
 
 
 def check_h2load(output: str, requests: int, response_bytes: int) -> None:

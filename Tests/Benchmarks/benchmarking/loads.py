@@ -9,8 +9,8 @@ from . import Failed
 from .cluster import Cluster
 from .commands import output_of, started
 from .figures import percentile
-from .generators import Load, benchmark, h2load
-from .rpc import Connection, Message, field
+from .generators import Load, benchmark, h2load, repeat
+from .rpc import Connection, Message, field, header_size
 from .traffic import data_key
 
 PAGE = 500
@@ -45,17 +45,26 @@ def read(cluster: Cluster, count: int, clients: int, keys: int = 1, consistency:
     return benchmark(cluster, clients, count, arguments)
 
 
-def read_with_h2load(
+def checked_size(cluster: Cluster, request: bytes, keys: int) -> int:
+    """Reads once, and returns the size of the response without its header."""
+    response = cluster.leader.client.call("KV/Range", request)
+    if (found := len(Message(response).parts[2])) != keys:
+        raise Failed(f"a range has {found} keys, not {keys}")
+    return len(response) - header_size(response)
+
+
+def read_lightly(
     cluster: Cluster, count: int, clients: int, keys: int = 1, options: bytes = b""
 ) -> Load:
-    return h2load(cluster.members, clients, count, "KV/Range", range_request(keys) + options)
+    request = range_request(keys) + options
+    return repeat(cluster.members, clients, count, request, checked_size(cluster, request, keys))
 
 
 def pages(cluster: Cluster, count: int, keys: int) -> Load:
     """Lists all keys in pages, as kube-apiserver does. h2load could only repeat one page."""
     firsts = range(0, keys, PAGE)
     latencies: list[float] = []
-    with cluster.leader.connect() as connection:
+    with cluster.leader.client.connect() as connection:
         old = field(3, PAGE) + field(4, cluster.leader.status().revision)
         connection.call("KV/Put", field(1, data_key(keys - 1)) + field(2, os.urandom(1024)))
         for _ in range(max(1, round(count / len(firsts)))):
@@ -95,11 +104,12 @@ def watch_delay(cluster: Cluster, count: int, keys: int) -> Load:
                 times[Message(event).child(2).parts[5][0]] = time.monotonic()
         return times
 
-    leader = cluster.leader
-    with leader.connect() as watcher, leader.connect() as writer, ThreadPoolExecutor() as pool:
+    client, request = cluster.leader.client, range_request(keys)
+    size = checked_size(cluster, request, keys)
+    with client.connect() as watcher, client.connect() as writer, ThreadPoolExecutor() as pool:
         stream = watcher.watch(key)
         arrived = pool.submit(arrivals, watcher, stream)
-        readers = pool.submit(h2load, [leader], 10, count, "KV/Range", range_request(keys))
+        readers = pool.submit(repeat, [cluster.leader], 10, count, request, size)
         sent: dict[bytes, float] = {}
         puts = []
         # Waiting for each response would take the fewest samples when delays are longest.

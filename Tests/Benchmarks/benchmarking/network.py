@@ -12,6 +12,9 @@ from pathlib import Path
 from . import Failed
 from .commands import run
 
+NEW_CERTIFICATE = ["openssl", "req", "-x509", "-newkey", "ec", "-nodes", "-days", "2"]
+NEW_CERTIFICATE += ["-pkeyopt", "ec_paramgen_curve:P-256"]
+
 
 def is_free(port: int) -> bool:
     try:
@@ -32,10 +35,15 @@ def free_ports(count: int) -> int:
 
 def create_certificate(directory: Path) -> None:
     """Writes tls.crt and tls.key. The certificate is self-signed, so it is also the CA."""
-    command = ["openssl", "req", "-x509", "-newkey", "ec", "-nodes", "-days", "2"]
-    command += ["-pkeyopt", "ec_paramgen_curve:P-256", "-subj", "/CN=benchmark"]
-    command += ["-addext", "subjectAltName=IP:127.0.0.1"]
+    command = [*NEW_CERTIFICATE, "-subj", "/CN=benchmark", "-addext", "subjectAltName=IP:127.0.0.1"]
     run(*command, "-keyout", directory / "tls.key", "-out", directory / "tls.crt")
+
+
+def create_client_certificate(directory: Path, name: str, subject: str) -> None:
+    """Writes NAME.crt and NAME.key, signed by the certificate of `create_certificate`."""
+    command = [*NEW_CERTIFICATE, "-subj", subject, "-addext", "basicConstraints=CA:FALSE"]
+    command += ["-CA", f"{directory}/tls.crt", "-CAkey", f"{directory}/tls.key"]
+    run(*command, "-keyout", directory / f"{name}.key", "-out", directory / f"{name}.crt")
 
 
 def forward(source: socket.socket, sink: socket.socket, delay: float) -> None:

@@ -2,9 +2,14 @@
 
 import contextlib
 import os
+import resource
 import time
 from collections.abc import Iterable, Iterator
 from pathlib import Path
+
+
+def cores() -> int:
+    return len(os.sched_getaffinity(0))
 
 
 def command_lines() -> Iterator[tuple[int, list[str]]]:
@@ -17,6 +22,12 @@ def command_lines() -> Iterator[tuple[int, list[str]]]:
 def cpu_seconds(pid: int) -> float:
     # The ID that clock_getcpuclockid(3) returns. /proc counts only in steps of 10 ms.
     return time.clock_gettime(~pid << 3 | 2)
+
+
+def children_cpu_seconds() -> float:
+    """Running members do not count: a child's time is added only after it has exited."""
+    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return usage.ru_utime + usage.ru_stime
 
 
 def status_field(pid: int, name: str) -> int:

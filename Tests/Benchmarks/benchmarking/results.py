@@ -40,6 +40,12 @@ class Row:
     def has(self, value: str) -> bool:
         return all(value in sample.values for sample in self.ours + self.theirs)
 
+    @property
+    def is_limited_by_client(self) -> bool:
+        """With our server, the generator was nearly always busy, or took most of the CPU time."""
+        limits = {"generator_busy": 0.8, "generator_share": 0.5}
+        return any(self.has(name) and median(self.ours, name) > limits[name] for name in limits)
+
     def ratio(self, value: str) -> Spread:
         """Each round has its own ratio, so a slow period of the machine affects both sides."""
         ratios = [a.values[value] / b.values[value] for a, b in zip(self.ours, self.theirs)]
@@ -63,6 +69,7 @@ class Results:
     keys: int
     memory_keys: int
     sync_delay_ms: float = 0
+    scale: float = 1
     samples: list[Sample] = field(default_factory=list)
 
     @property
@@ -77,13 +84,17 @@ class Results:
     def conditions(self) -> str:
         rounds = f"median of {self.rounds} rounds" if self.rounds > 1 else "one round"
         syncs = f"syncs {self.sync_delay_ms:g} ms slower, " if self.sync_delay_ms else ""
-        return f"{self.machine}, {'TLS' if self.tls else 'plaintext'}, {syncs}{rounds}"
+        return f"{self.machine}, {syncs}{rounds}"
 
     def row(self, name: str, members: int) -> Row | None:
         samples = [s for s in self.samples if (s.name, s.members) == (name, members)]
         ours = [sample for sample in samples if sample.server == self.ours]
         theirs = [sample for sample in samples if sample.server == self.theirs]
         return Row(ours, theirs) if ours and theirs else None
+
+    def rows(self, name: str) -> dict[int, Row]:
+        """By the sizes at which it was measured."""
+        return {size: row for size in self.sizes if (row := self.row(name, size))}
 
     def save(self, path: Path) -> None:
         path.write_text(json.dumps(asdict(self), indent=1) + "\n")

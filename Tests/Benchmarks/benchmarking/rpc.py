@@ -15,8 +15,11 @@ DATA, HEADERS, RESET, SETTINGS, PING, GO_AWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6, 7,
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 INITIAL_WINDOW_SIZE = 4
 DEFAULT_WINDOW = 65535
-RECEIVE_WINDOW = 1 << 30
 MAX_FRAME = 1 << 14
+# The payload's size in three bytes and the frame's type in one, the flags, and the stream.
+FRAME_HEADER = struct.Struct(">IBI")
+# Refers to the six newest entries of HPACK's dynamic table, the oldest first.
+SAME_HEADERS = bytes(0x80 | index for index in range(67, 61, -1))
 
 
 def varint(value: int) -> bytes:
@@ -62,6 +65,12 @@ class Message:
 
     def child(self, number: int) -> "Message":
         return Message(self.parts[number][0])
+
+
+def header_size(response: bytes) -> int:
+    """The bytes of a response's first field, which vary with the member and the revision."""
+    size, start = read_varint(response, 1)
+    return start + size
 
 
 def framed(message: bytes) -> bytes:
@@ -110,6 +119,8 @@ class Connection:
     Response headers are not decoded: a call has failed if it ends without a message.
     """
 
+    receive_window = 1 << 30
+
     def __init__(self, endpoint: Endpoint, timeout: float) -> None:
         self.socket = socket.create_connection((endpoint.host, endpoint.port), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -125,9 +136,9 @@ class Connection:
         # Bytes that may be sent on a stream, beyond its initial window. 0 is the connection.
         self.credit: defaultdict[int, int] = defaultdict(int)
         self.stream_window = DEFAULT_WINDOW
-        self.socket.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
-        self._write(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, RECEIVE_WINDOW))
-        self._write(WINDOW_UPDATE, 0, 0, struct.pack(">I", RECEIVE_WINDOW))
+        self._transmit(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n")
+        self._write(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, self.receive_window))
+        self._write(WINDOW_UPDATE, 0, 0, struct.pack(">I", self.receive_window))
 
     def __enter__(self) -> Self:
         return self
@@ -144,24 +155,10 @@ class Connection:
 
     def start(self, method: str, request: bytes, keep_open: bool = False) -> int:
         """Sends a request without waiting for the response, and returns its stream."""
-        stream = 2 * len(self.methods) + 1
-        self.methods[stream] = method
-        headers = [":method", "POST", ":scheme", self.scheme, ":path", f"/etcdserverpb.{method}"]
-        headers += [":authority", "127.0.0.1", "content-type", "application/grpc", "te", "trailers"]
-        texts = [bytes([len(text)]) + text.encode() for text in headers]
-        block = b"".join(b"\0" + name + value for name, value in zip(texts[::2], texts[1::2]))
-        self._write(HEADERS, END_HEADERS, stream, block)
+        stream = self._open(method)
         rest = memoryview(framed(request))
-        while rest and stream not in self.ended:
-            room = min(DEFAULT_WINDOW + self.credit[0], self.stream_window + self.credit[stream])
-            if room <= 0:
-                self._read_frame()
-                continue
-            part = bytes(rest[: min(room, MAX_FRAME)])
-            rest = rest[len(part) :]
-            self.credit[0] -= len(part)
-            self.credit[stream] -= len(part)
-            self._write(DATA, 0 if rest or keep_open else END_STREAM, stream, part)
+        while stream not in self.ended and (rest := self._send(stream, rest, keep_open)):
+            self._read_frame()
         return stream
 
     def receive(self, stream: int) -> bytes:
@@ -181,16 +178,48 @@ class Connection:
         self.receive(stream)
         return stream
 
+    def _open(self, method: str) -> int:
+        stream = 2 * len(self.methods) + 1
+        self.methods[stream] = method
+        is_repeated = self.methods.get(stream - 2) == method
+        block = SAME_HEADERS if is_repeated else self._new_headers(method)
+        self._write(HEADERS, END_HEADERS, stream, block)
+        return stream
+
+    def _new_headers(self, method: str) -> bytes:
+        """The server adds them to its table, as it does with those of other gRPC clients."""
+        headers = [":method", "POST", ":scheme", self.scheme, ":path", f"/etcdserverpb.{method}"]
+        headers += [":authority", "127.0.0.1", "content-type", "application/grpc", "te", "trailers"]
+        texts = [bytes([len(text)]) + text.encode() for text in headers]
+        return b"".join(b"\x40" + name + value for name, value in zip(texts[::2], texts[1::2]))
+
+    def _send(self, stream: int, rest: memoryview, keep_open: bool) -> memoryview:
+        """Sends as much as flow control allows, and returns the remainder."""
+        credit = self.credit
+        while rest:
+            room = min(DEFAULT_WINDOW + credit[0], self.stream_window + credit[stream], MAX_FRAME)
+            if room <= 0:
+                break
+            part, rest = rest[:room], rest[room:]
+            credit[0] -= len(part)
+            credit[stream] -= len(part)
+            self._write(DATA, 0 if rest or keep_open else END_STREAM, stream, part)
+        return rest
+
     def _read_frame(self) -> None:
-        size, kind, flags, stream = struct.unpack(">3sBBI", self._read(9))
-        payload = self._read(int.from_bytes(size))
-        if kind == DATA:
-            self.received[stream] += payload
-            for window in (0, stream):
-                self.unacknowledged[window] += len(payload)
-                if self.unacknowledged[window] > RECEIVE_WINDOW // 2:
-                    increment = struct.pack(">I", self.unacknowledged.pop(window))
-                    self._write(WINDOW_UPDATE, 0, window, increment)
+        head, flags, stream = FRAME_HEADER.unpack(self._read(FRAME_HEADER.size))
+        self._handle(head & 255, flags, stream, self._read(head >> 8))
+
+    def _handle(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
+        if kind in (DATA, HEADERS):
+            if kind == DATA:
+                self._acknowledge(0, len(payload))
+                self._acknowledge(stream, len(payload))
+                self._deliver(stream, payload)
+            if flags & END_STREAM:
+                self._end(stream)
+        elif kind == RESET:
+            self._end(stream)
         elif kind == WINDOW_UPDATE:
             self.credit[stream] += int.from_bytes(payload)
         elif kind == SETTINGS and not flags & ACK:
@@ -201,8 +230,18 @@ class Connection:
             self._write(PING, ACK, 0, payload)
         elif kind == GO_AWAY:
             raise ConnectionError(f"the server sent GOAWAY: {payload[8:]!r}")
-        if kind == RESET or (kind in (DATA, HEADERS) and flags & END_STREAM):
-            self.ended.add(stream)
+
+    def _acknowledge(self, window: int, size: int) -> None:
+        self.unacknowledged[window] += size
+        if self.unacknowledged[window] > self.receive_window // 4:
+            increment = struct.pack(">I", self.unacknowledged.pop(window))
+            self._write(WINDOW_UPDATE, 0, window, increment)
+
+    def _deliver(self, stream: int, data: bytes) -> None:
+        self.received[stream] += data
+
+    def _end(self, stream: int) -> None:
+        self.ended.add(stream)
 
     def _read(self, count: int) -> bytes:
         data = self.input.read(count)
@@ -210,6 +249,8 @@ class Connection:
             raise ConnectionError("the server closed the connection")
         return data
 
-    def _write(self, kind: int, flags: int, stream: int, payload: bytes) -> None:
-        head = struct.pack(">3sBBI", len(payload).to_bytes(3), kind, flags, stream)
-        self.socket.sendall(head + payload)
+    def _write(self, kind: int, flags: int, stream: int, payload: bytes | memoryview) -> None:
+        self._transmit(FRAME_HEADER.pack(len(payload) << 8 | kind, flags, stream) + payload)
+
+    def _transmit(self, data: bytes) -> None:
+        self.socket.sendall(data)

@@ -1,55 +1,34 @@
 """Sizes the loads, then alternates between the two servers and records samples."""
 
 import contextlib
-import resource
 import time
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 from . import Failed, loads, progress
-from .cluster import Cluster, Setup, running
+from .cluster import PORTS_PER_MEMBER, Cluster, Setup, running
+from .datasets import DataSet
+from .meter import count_for, measure
 from .results import Results, Sample
 from .servers import Server
 from .workloads import FAILOVER, MEMORY_AFTER_LOADS, MEMORY_WITH_KEYS, Workload
 
-
-def generator_cpu_seconds() -> float:
-    """Members do not count: a child's time is added only after it has exited."""
-    usages = map(resource.getrusage, (resource.RUSAGE_SELF, resource.RUSAGE_CHILDREN))
-    return sum(usage.ru_utime + usage.ru_stime for usage in usages)
+# For each server: five members and a learner.
+PORTS_PER_SERVER = 6 * PORTS_PER_MEMBER
 
 
-def measure(cluster: Cluster, workload: Workload, count: int) -> dict[str, float]:
-    cluster.check_running()
-    cluster.fill(workload.keys)
-    term = cluster.leader.status().term
-    servers, generator = cluster.cpu_seconds(), generator_cpu_seconds()
-    load = workload.run(cluster, count)
-    generator = generator_cpu_seconds() - generator
-    cluster.settle()
-    servers = cluster.cpu_seconds() - servers
-    if cluster.leader.status().term != term:
-        cluster.wait_for_leader()
-        raise Failed("there was an election during the load; is the machine busy?")
-    values = {
-        "operations": load.operations,
-        "seconds": load.seconds,
-        "rate": load.operations / load.seconds,
-        "cpu": servers / load.operations,
-        "generator_share": generator / (generator + servers),
-        "memory": cluster.memory(),
-    }
-    return values if load.p99 is None else values | {"p99": load.p99}
+@dataclass(frozen=True)
+class Group:
+    """The cluster that some rows share."""
 
+    members: int
+    tls: bool
+    data: DataSet | None = None
+    is_slow: bool = False
 
-def count_for(seconds: float, cluster: Cluster, workload: Workload) -> int:
-    """Extrapolates from a short run how many operations take `seconds`."""
-    cluster.fill(workload.keys)
-    load = workload.run(cluster, 10)
-    while load.seconds < seconds / 8:
-        growth = min(30, seconds / 4 / load.seconds)
-        load = workload.run(cluster, round(load.operations * growth))
-    return max(1, round(seconds * load.operations / load.seconds))
+    def __str__(self) -> str:
+        keys = f", {self.data.keys:,} keys" if self.data else ""
+        return f"{self.members}-member cluster, {'TLS' if self.tls else 'plaintext'}{keys}"
 
 
 @dataclass
@@ -62,62 +41,117 @@ class Runner:
     seconds: float
     # Further flags of the measured server.
     flags: list[str]
+    # The sizes of the clusters. Without any, each row has its own.
+    sizes: list[int]
+    slow_rounds: int
 
-    def run(self, size: int) -> None:
-        counts = self.calibrate(size) if self.workloads else {}
+    def groups(self) -> dict[Group, list[Workload]]:
+        groups: dict[Group, list[Workload]] = {}
+        for row in self.workloads:
+            tls = row.has_tls(self.results.tls)
+            for size in self.sizes or [row.members]:
+                groups.setdefault(Group(size, tls, row.data, row.is_slow), []).append(row)
+        for size in self.sizes or [3]:
+            if FAILOVER in self.extras and size > 1:
+                groups.setdefault(Group(size, self.results.tls), [])
+        return groups
+
+    def run(self) -> Iterator[None]:
+        """Yields whenever there are new results."""
+        for group, rows in self.groups().items():
+            if group.data and group.data.is_large:
+                self.run_on_kept_clusters(group, rows)
+            else:
+                self.run_on_new_clusters(group, rows)
+            yield
+        for size in (self.sizes or [1, 3]) if MEMORY_WITH_KEYS in self.extras else []:
+            self.measure_memory(Group(size, self.results.tls))
+            yield
+
+    def turns(self, rounds: int) -> Iterator[tuple[int, str]]:
+        """Each round's number with each server. The one that goes first changes every round."""
         servers = [self.results.theirs, self.results.ours]
-        for number in range(1, self.results.rounds + 1):
-            for server in servers:
-                progress(f"{size}-member cluster, round {number}: {server}")
-                self.run_loads(size, server, number, counts)
+        for number in range(1, rounds + 1):
+            yield from ((number, server) for server in servers)
             servers.reverse()
-        # Filling takes too long to repeat it in every round.
-        for server in servers if MEMORY_WITH_KEYS in self.extras else []:
-            progress(f"{size}-member cluster, {self.results.memory_keys:,} keys: {server}")
-            with (
-                self.recording(Sample(MEMORY_WITH_KEYS, size, server, 1)) as sample,
-                running(self.setup, self.servers[server], size) as cluster,
-            ):
-                cluster.fill(self.results.memory_keys, value_bytes=256)
-                time.sleep(1)
-                sample.values = {"memory": cluster.memory()}
 
-    def calibrate(self, size: int) -> dict[str, int]:
+    @contextlib.contextmanager
+    def cluster(self, group: Group, server: str) -> Iterator[Cluster]:
+        """Each server has its own directory and ports, so that both can run at once."""
+        subject, is_ours = self.servers[server], server == self.results.ours
+        if is_ours:
+            subject = replace(subject, flags=(*subject.flags, *self.flags))
+        scratch = self.setup.scratch / ("ours" if is_ours else "theirs")
+        scratch.mkdir(exist_ok=True)
+        port = self.setup.first_port + PORTS_PER_SERVER * is_ours
+        setup = replace(
+            self.setup, scratch=scratch, first_port=port, tls=group.tls, has_users=group.tls
+        )
+        with running(setup, subject, group.members) as cluster:
+            if group.data:
+                group.data.load(cluster)
+            yield cluster
+
+    def calibrate(self, group: Group, rows: list[Workload]) -> dict[str, int]:
         """How many operations the reference server completes in `seconds`.
 
         Both servers then get that many, so that they hold the same data when memory is compared.
         """
-        progress(f"{size}-member cluster: sizing the loads on {self.results.theirs}")
-        counts = {}
-        with running(self.setup, self.servers[self.results.theirs], size) as cluster:
-            for workload in self.workloads:
-                try:
-                    counts[workload.name] = count_for(self.seconds, cluster, workload)
-                except (Failed, OSError) as error:
-                    raise Failed(f"{workload.name} on {self.results.theirs}: {error}") from error
+        counts = {row.name: 1 for row in rows if row.is_task}
+        if unsized := [row for row in rows if not row.is_task]:
+            progress(f"{group}: sizing the loads on {self.results.theirs}")
+            with self.cluster(group, self.results.theirs) as cluster:
+                for row in unsized:
+                    try:
+                        counts[row.name] = count_for(self.seconds, cluster, row)
+                    except (Failed, OSError) as error:
+                        raise Failed(f"{row.name} on {self.results.theirs}: {error}") from error
         return counts
 
-    def run_loads(self, size: int, server: str, number: int, counts: dict[str, int]) -> None:
-        has_failover = FAILOVER in self.extras and size > 1
-        if not self.workloads and not has_failover:
-            return
-        subject = self.servers[server]
-        if server == self.results.ours:
-            subject = replace(subject, flags=(*subject.flags, *self.flags))
-        with running(self.setup, subject, size) as cluster:
-            failures = len(self.results.failures)
-            for workload in self.workloads:
-                with self.recording(Sample(workload.name, size, server, number)) as sample:
-                    sample.values = measure(cluster, workload, counts[workload.name])
-            if self.workloads:
-                with self.recording(Sample(MEMORY_AFTER_LOADS, size, server, number)) as sample:
-                    if len(self.results.failures) > failures:
-                        raise Failed("not all loads completed")
-                    sample.values = {"memory": cluster.memory()}
-            if has_failover:
-                with self.recording(Sample(FAILOVER, size, server, number)) as sample:
-                    seconds, election, sample.outcome = loads.failover(cluster)
-                    sample.values = {"seconds": seconds, "election": election}
+    def run_on_new_clusters(self, group: Group, rows: list[Workload]) -> None:
+        counts, size = self.calibrate(group, rows), group.members
+        is_main = group == Group(size, self.results.tls)
+        rounds = self.slow_rounds if group.is_slow else self.results.rounds
+        for number, server in self.turns(rounds):
+            progress(f"{group}, round {number}: {server}")
+            with self.cluster(group, server) as cluster:
+                failures = len(self.results.failures)
+                for row in rows:
+                    with self.recording(Sample(row.name, size, server, number)) as sample:
+                        sample.values = measure(cluster, row, counts[row.name])
+                if is_main and rows:
+                    with self.recording(Sample(MEMORY_AFTER_LOADS, size, server, number)) as sample:
+                        if len(self.results.failures) > failures:
+                            raise Failed("not all loads completed")
+                        sample.values = {"memory": cluster.memory()}
+                if is_main and FAILOVER in self.extras and size > 1:
+                    with self.recording(Sample(FAILOVER, size, server, number)) as sample:
+                        seconds, election, sample.outcome = loads.failover(cluster)
+                        sample.values = {"seconds": seconds, "election": election}
+
+    def run_on_kept_clusters(self, group: Group, rows: list[Workload]) -> None:
+        """Only for tasks. The cluster of one server is idle while the other works."""
+        with contextlib.ExitStack() as stack:
+            clusters = {}
+            for server in self.servers:
+                progress(f"{group}: filling {server}")
+                clusters[server] = stack.enter_context(self.cluster(group, server))
+            for row in rows:
+                for number, server in self.turns(self.results.rounds):
+                    with self.recording(Sample(row.name, group.members, server, number)) as sample:
+                        sample.values = measure(clusters[server], row, 1)
+
+    def measure_memory(self, group: Group) -> None:
+        # Filling takes too long to repeat it in every round.
+        for number, server in self.turns(1):
+            progress(f"{group}, {self.results.memory_keys:,} keys: {server}")
+            with (
+                self.recording(Sample(MEMORY_WITH_KEYS, group.members, server, number)) as sample,
+                self.cluster(group, server) as cluster,
+            ):
+                cluster.fill(self.results.memory_keys, value_bytes=256)
+                time.sleep(1)
+                sample.values = {"memory": cluster.memory()}
 
     @contextlib.contextmanager
     def recording(self, sample: Sample) -> Iterator[Sample]:
@@ -125,7 +159,8 @@ class Runner:
         try:
             yield sample
             if "rate" in sample.values:
-                progress(f"{sample.name} on {sample.server}: {sample.values['rate']:,.0f}/s")
+                done = "{operations:,.0f} in {seconds:.2f} s".format_map(sample.values)
+                progress(f"{sample.name} on {sample.server}: {done}")
         except (Failed, OSError) as error:
             sample.error = str(error) or repr(error)
             progress(f"FAILED: {sample.name} on {sample.server}: {sample.error}")

@@ -16,6 +16,11 @@ class Server:
     backend: str = "lmdb"
 
     @property
+    def offline_tool(self) -> Path:
+        """The program that has `snapshot restore`."""
+        return self.binary.with_name("etcdutl") if self.backend == "bbolt" else self.binary
+
+    @property
     def engine(self) -> Json:
         """The spec.engine with which the operator runs it."""
         etcd = {"type": "etcd", "etcd": {"binary": str(self.binary)}}

@@ -1,7 +1,10 @@
 """Formats results as Markdown."""
 
+import itertools
 from collections import Counter
+from dataclasses import dataclass
 
+from . import MIB
 from .figures import markdown_table, number
 from .results import Results, Row, Sample, median
 from .workloads import (
@@ -11,20 +14,32 @@ from .workloads import (
     MEMORY_TARGET,
     MEMORY_WITH_KEYS,
     Target,
+    Workload,
     workloads,
 )
 
-SCALES = {"rate": 1, "p99": 1e3, "cpu": 1e6, "memory": 1 / (1 << 20)}
+# By value, what it is multiplied with.
+LOAD_UNITS = {"rate": 1, "p99": 1e3, "cpu": 1e6}
+SECURITY = {True: "with TLS, client certificates and a user", False: "in plaintext"}
 
 
-def comparison(row: Row, value: str) -> list[str]:
-    """Two cells: both medians, and their ratio with its range."""
+def pair(row: Row, value: str, unit: float) -> str:
     if not row.has(value):
-        return ["", ""]
-    both = (number(median(side, value) * SCALES[value]) for side in (row.ours, row.theirs))
-    ratio = row.ratio(value)
-    spread = f" ({ratio.low:.2f}–{ratio.high:.2f})" if len(row.ours) > 1 else ""
-    return [" / ".join(both), f"{ratio.median:.2f}{spread}"]
+        return ""
+    return " / ".join(number(median(side, value) * unit) for side in (row.ours, row.theirs))
+
+
+def ratio(row: Row, value: str) -> str:
+    if not row.has(value):
+        return ""
+    spread = row.ratio(value)
+    extent = f" ({spread.low:.2f}–{spread.high:.2f})" if len(row.ours) > 1 else ""
+    return f"{spread.median:.2f}{extent}"
+
+
+def comparison(row: Row, value: str, unit: float) -> list[str]:
+    """Two cells: both medians, and their ratio with its range."""
+    return [pair(row, value, unit), ratio(row, value)]
 
 
 def verdict(row: Row, target: Target) -> str:
@@ -49,18 +64,67 @@ def cluster_size(members: int) -> str:
     return f"{members} member{'s' if members > 1 else ''}"
 
 
-def load_table(results: Results, size: int) -> list[str]:
+@dataclass(frozen=True)
+class Section:
+    """The measured rows of one kind, each with its results by cluster size."""
+
+    heading: str
+    has_tasks: bool
+    rows: list[tuple[Workload, dict[int, Row]]]
+
+
+def sections(results: Results) -> list[Section]:
+    """Those with TLS come first."""
+    found = []
+    for tls, is_task in itertools.product((True, False), (False, True)):
+        rows = [
+            (workload, by_size)
+            for workload in workloads(results.keys, results.scale)
+            if (workload.has_tls(results.tls), workload.is_task) == (tls, is_task)
+            and (by_size := results.rows(workload.name))
+        ]
+        heading = f"{'Maintenance' if is_task else 'Requests'} {SECURITY[tls]}"
+        if results.tls and not tls:
+            heading += ", for comparison"
+        if rows:
+            found.append(Section(heading, is_task, rows))
+    return found
+
+
+def generator_cell(row: Row) -> str:
+    if not row.has("generator_share"):
+        return ""
+    share = f"{median(row.ours, 'generator_share'):.0%}"
+    return f"{share}, the limit" if row.is_limited_by_client else share
+
+
+def load_cells(row: Row) -> list[str]:
+    return [cell for value, unit in LOAD_UNITS.items() for cell in comparison(row, value, unit)]
+
+
+def task_cells(row: Row) -> list[str]:
+    speed = [pair(row, "seconds", 1), ratio(row, "rate")]
+    return [*speed, *comparison(row, "cpu", 1), pair(row, "longest_write", 1e3)]
+
+
+def section_table(results: Results, section: Section) -> list[str]:
+    if section.has_tasks:
+        columns, cells = ["Seconds", "Speed", "CPU, s", "Ratio", "Longest write, ms"], task_cells
+    else:
+        columns = ["Operations/s", "Ratio", "p99, ms", "Ratio", "CPU, µs", "Ratio"]
+        cells = load_cells
     rows = []
-    for workload in workloads(results.keys):
-        row = results.row(workload.name, size)
-        if row and row.failed:
-            rows.append([workload.title, "**FAILED**"])
-        elif row:
-            cells = [cell for value in ("rate", "p99", "cpu") for cell in comparison(row, value)]
-            generator = f"{median(row.ours, 'generator_share'):.0%}"
-            rows.append([workload.title, *cells, generator, verdict(row, workload.target)])
-    columns = ["Workload", "Operations/s", "Ratio", "p99, ms", "Ratio", "CPU, µs", "Ratio"]
-    return table(results, cluster_size(size), [*columns, "Generator"], rows)
+    for workload, by_size in section.rows:
+        for size, row in by_size.items():
+            note = " (one round)" if len(row.ours) < results.rounds else ""
+            rows.append([f"`{workload.name}`", workload.title + note, str(size)])
+            if row.failed:
+                rows[-1].append("**FAILED**")
+            else:
+                rows[-1] += [*cells(row), pair(row, "peak", 1 / MIB), generator_cell(row)]
+                rows[-1].append(verdict(row, workload.target))
+    columns = ["Name", "Workload", "Members", *columns, "Peak MiB", "Generator"]
+    return table(results, section.heading, columns, rows)
 
 
 def memory_titles(results: Results) -> dict[str, str]:
@@ -80,8 +144,9 @@ def memory_table(results: Results) -> list[str]:
             elif row:
                 is_met = row.ratio("memory").median <= MEMORY_TARGET
                 met = "met" if is_met else f"missed: ≤ {MEMORY_TARGET}"
-                rows.append([title, str(size), *comparison(row, "memory"), met])
-    return table(results, "Anonymous memory", ["When", "Members", "MiB per member", "Ratio"], rows)
+                rows.append([title, str(size), *comparison(row, "memory", 1 / MIB), met])
+    heading = f"Anonymous memory {SECURITY[results.tls]}"
+    return table(results, heading, ["When", "Members", "MiB per member", "Ratio"], rows)
 
 
 def failover_cells(samples: list[Sample]) -> list[str]:
@@ -115,10 +180,14 @@ def markdown(results: Results) -> str:
         f"`{results.command}`: {results.conditions}.",
         "",
         f"Pairs and ratios are {results.ours} / {results.theirs}; parentheses give the range.",
-        "CPU is that of all members, per operation. Stored values have 1 KiB unless noted.",
+        "CPU is that of all members, per operation, or that of an offline command.",
+        "Peak is the most anonymous memory of one member, or of that command.",
+        "Longest write is that of another client, which writes every 10 ms.",
         f"Generator is the load generator's share of all CPU time with {results.ours}.",
+        "Where it is the limit, the ratio of the rates is a lower bound.",
+        "Sorted ranges and the ten lists read values of 1 to 10 KiB, and other ranges 1 KiB.",
         "",
     ]
-    for size in results.sizes:
-        lines += load_table(results, size)
+    for section in sections(results):
+        lines += section_table(results, section)
     return "\n".join(lines + memory_table(results) + failover_table(results))

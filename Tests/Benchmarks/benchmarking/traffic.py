@@ -4,7 +4,7 @@ import itertools
 import os
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from functools import partial
 
@@ -15,6 +15,7 @@ from .waiting import background, timed
 MAX_TXN_OPS = 128
 DATA = field(1, b"/data/") + field(2, b"/data0")
 SERIALIZABLE, KEYS_ONLY, COUNT_ONLY = field(7, 1), field(8, 1), field(9, 1)
+ABSENT = field(1, b"/absent")
 WRITERS = 8
 
 
@@ -26,6 +27,14 @@ def pair(key: bytes, value: bytes) -> bytes:
     return field(1, key) + field(2, value)
 
 
+def with_prefix(prefix: bytes) -> bytes:
+    return pair(prefix, prefix[:-1] + bytes([prefix[-1] + 1]))
+
+
+def transaction(puts: Iterable[bytes]) -> bytes:
+    return b"".join(field(2, field(2, put)) for put in puts)
+
+
 def takes_writes(endpoint: Endpoint) -> bool:
     # A request that arrives while there is no leader may get no response, so the timeout is short.
     return endpoint.attempt("KV/Put", pair(b"/probe", b"x"), timeout=0.1) is not None
@@ -35,6 +44,12 @@ def count_keys(endpoint: Endpoint, options: bytes = b"") -> int | None:
     """The number of data keys, or None if the member does not respond."""
     response = endpoint.attempt("KV/Range", DATA + COUNT_ONLY + options, timeout=60)
     return None if response is None else Message(response).numbers[4]
+
+
+def require_keys(endpoint: Endpoint, prefix: bytes, expected: int, options: bytes = b"") -> None:
+    response = endpoint.call("KV/Range", with_prefix(prefix) + COUNT_ONLY + options)
+    if (found := Message(response).numbers[4]) != expected:
+        raise Failed(f"{prefix.decode()} has {found} keys, not {expected}")
 
 
 def call_with_retries(connection: Connection, method: str, request: bytes) -> bytes:
@@ -63,8 +78,7 @@ def fill(
                 if done.is_set():
                     return
                 puts = (pair(key(index), value()) for index in indexes[first : first + batch])
-                txn = b"".join(field(2, field(2, put)) for put in puts)
-                call_with_retries(connection, "KV/Txn", txn)
+                call_with_retries(connection, "KV/Txn", transaction(puts))
 
     with background(*(partial(write, writer) for writer in range(writers))) as tasks:
         for task in tasks:
