@@ -13,6 +13,7 @@ commands. The disk needs about ten times the size. The ports are free ones on th
 
 import contextlib
 import os
+import random
 import shutil
 import time
 from argparse import ArgumentParser, Namespace
@@ -40,6 +41,13 @@ SETTLE_SECONDS = 15
 
 def key_count(options: Namespace) -> int:
     return int(options.size * MIB // options.value_bytes)
+
+
+def value(options: Namespace) -> bytes:
+    # The mean of this factor is 1.
+    factor = 0.1 * 37.15 ** random.random() if options.mixed else 1
+    half = int(options.value_bytes * factor) // 2
+    return os.urandom(half) + bytes(half)
 
 
 def quota(options: Namespace) -> int:
@@ -78,14 +86,14 @@ def peak_memory(operator: Operator, what: str) -> Iterator[Figures]:
 
 def back_up(options: Namespace, store: Path, file: Path) -> list[Figures]:
     """Leaves our first backup in `store`, and etcdctl's in FILE.zst."""
-    etcdctl, half = etcd_binary(options, "etcdctl"), options.value_bytes // 2
+    etcdctl = etcd_binary(options, "etcdctl")
     runs: list[Figures] = []
     with new_operator(options) as operator:
         operator.bring_up({CLUSTER: cluster_spec(options, operator, replicas=1)})
         # A new cluster gets a backup at once, which must not run beside the measured ones.
         operator.wait("the first backup is stored", lambda: has_backups(operator.status(), 1))
         source = operator.leader()
-        fill(source, range(key_count(options)), lambda: os.urandom(half) + bytes(half))
+        fill(source, range(key_count(options)), lambda: value(options))
         time.sleep(SETTLE_SECONDS)
         for number in range(1, options.runs + 1):
             progress(f"backup {number} of {options.runs}")
@@ -145,6 +153,8 @@ def configure(parser: ArgumentParser) -> None:
     add_etcd(parser, UPSTREAM)
     add_count(parser, "--size", 512, "MiB of values")
     add_count(parser, "--value-bytes", 4096, "the size of each")
+    what = "values have from 0.1 to 3.7 times that size, with the same mean"
+    parser.add_argument("--mixed", action="store_true", help=what)
 
 
 def measure(options: Namespace) -> None:
@@ -157,7 +167,8 @@ def measure(options: Namespace) -> None:
         for number, figures in enumerate(runs, 1):
             progress(f"recovery {number} of {options.runs}")
             figures |= recover(options, store) | recover_by_hand(options, file)
-    show(f"{options.size} MiB in {key_count(options):,} keys, beside {etcd.name}", runs)
+    values = f"{key_count(options):,} values of {'mixed sizes' if options.mixed else 'one size'}"
+    show(f"{options.size} MiB in {values}, beside {etcd.name}", runs)
     show_ratio(runs, "backup, s", "snapshot save and zstd, s")
     for name in ("recovery to first write, s", "recovery to three members, s"):
         show_ratio(runs, name, "by hand to three members, s")
