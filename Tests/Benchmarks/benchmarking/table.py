@@ -2,7 +2,7 @@
 
 import itertools
 from collections import Counter
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from . import MIB
 from .figures import markdown_table, number
@@ -18,9 +18,9 @@ from .workloads import (
     workloads,
 )
 
-# By value, what it is multiplied with.
+# The factors that turn seconds into the units of the columns.
 LOAD_UNITS = {"rate": 1, "p99": 1e3, "cpu": 1e6}
-SECURITY = {True: "with TLS, client certificates and a user", False: "in plaintext"}
+SECURITY = {True: "with mutual TLS and a user", False: "in plaintext"}
 
 
 def pair(row: Row, value: str, unit: float) -> str:
@@ -77,12 +77,13 @@ def sections(results: Results) -> list[Section]:
     """Those with TLS come first."""
     found = []
     for tls, is_task in itertools.product((True, False), (False, True)):
-        rows = [
-            (workload, by_size)
-            for workload in workloads(results.keys, results.scale)
-            if (workload.has_tls(results.tls), workload.is_task) == (tls, is_task)
-            and (by_size := results.rows(workload.name))
-        ]
+        rows = []
+        for workload in workloads(results.keys, results.scale):
+            by_size = results.rows(workload.name)
+            if by_size and (workload.has_tls(results.tls), workload.is_task) == (tls, is_task):
+                is_short = any(len(row.ours) < results.rounds for row in by_size.values())
+                title = workload.title + (" (one round)" if is_short else "")
+                rows.append((replace(workload, title=title), by_size))
         heading = f"{'Maintenance' if is_task else 'Requests'} {SECURITY[tls]}"
         if results.tls and not tls:
             heading += ", for comparison"
@@ -116,8 +117,7 @@ def section_table(results: Results, section: Section) -> list[str]:
     rows = []
     for workload, by_size in section.rows:
         for size, row in by_size.items():
-            note = " (one round)" if len(row.ours) < results.rounds else ""
-            rows.append([f"`{workload.name}`", workload.title + note, str(size)])
+            rows.append([f"`{workload.name}`", workload.title, str(size)])
             if row.failed:
                 rows[-1].append("**FAILED**")
             else:
@@ -186,6 +186,7 @@ def markdown(results: Results) -> str:
         f"Generator is the load generator's share of all CPU time with {results.ours}.",
         "Where it is the limit, the ratio of the rates is a lower bound.",
         "Sorted ranges and the ten lists read values of 1 to 10 KiB, and other ranges 1 KiB.",
+        "A learner of etcd often serves only after a timeout of 7 s, whatever the size.",
         "",
     ]
     for section in sections(results):

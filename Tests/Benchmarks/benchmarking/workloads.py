@@ -146,8 +146,8 @@ def tasks(kube: DataSet, small: DataSet, leases: int) -> list[Workload]:
         chore("small-save", "Snapshot save", 2, chores.save, small),
         chore("kube-restore", "Offline restore", 1.4, chores.restore, kube),
         chore("small-restore", "Offline restore", 1, chores.restore, small),
-        chore("kube-learner", "A learner's catch-up", 2, chores.learner, kube),
-        chore("small-learner", "A learner's catch-up", 2, chores.learner, small),
+        chore("kube-learner", "Until a learner serves", 2, chores.learner, kube),
+        chore("small-learner", "Until a learner serves", 2, chores.learner, small),
         # After the others, because it changes the file that they copy.
         chore("kube-defrag", "Defragmentation", 2, chores.defragment, kube),
         # etcd revokes only 1,000 leases a second.
