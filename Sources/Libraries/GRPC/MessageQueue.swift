@@ -56,7 +56,10 @@ package struct MessageQueue {
                 left -= count
             }
             let body = min(left, message.body.readableBytes)
-            if var slice = message.body.readSlice(length: body) { out.writeBuffer(&slice) }
+            // A slice that begins beyond 16 MiB would be a copy.
+            _ = unsafe message.body.readWithUnsafeReadableBytes { bytes in
+                unsafe out.writeBytes(UnsafeRawBufferPointer(rebasing: bytes[..<body]))
+            }
             left -= body
             if prefixSent == 5 || message.prefix == nil, message.body.readableBytes == 0 {
                 prefixSent = 0

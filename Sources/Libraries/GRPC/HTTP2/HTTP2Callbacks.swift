@@ -219,6 +219,7 @@ private let writeData: nghttp2_send_data_callback = { _, _, frameHeader, count, 
     }
     let slot = Int(unsafe source.pointee.fd)
     return unsafe with(user) { session -> Int32 in
+        session.reserveOutbound(forFrame: count)
         _ = unsafe session.outbound.writeBytes(
             UnsafeRawBufferPointer(start: frameHeader, count: 9)
         )

@@ -44,6 +44,9 @@ import NIOCore
         var reason: String
     }
 
+    /// HTTP/2's default limit for a frame.
+    static let frameSize = 16 << 10
+
     /// The output buffer, filled by `collect` and the subclass's `write`.
     final var outbound = ByteBuffer()
     private let session: OpaquePointer
@@ -279,6 +282,11 @@ extension HTTP2Session {
             fatalError("nghttp2 delivered data from outside the buffer it was given")
         }
         dataArrived(stream, slot: slot, chunk)
+    }
+
+    /// More usually follows a full frame, and growing by steps would copy it all several times.
+    final func reserveOutbound(forFrame count: Int) {
+        if count >= Self.frameSize { outbound.reserveCapacity(outboundLimit + 2 * count) }
     }
 
     final func slot(of stream: Int32) -> Int? {

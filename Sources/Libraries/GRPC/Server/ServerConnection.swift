@@ -270,9 +270,6 @@ final class ServerConnection: HTTP2Connection {
 // MARK: - Responses
 
 extension ServerConnection {
-    /// HTTP/2's default limit for a frame.
-    private static let frameSize = 16 << 10
-
     static let heldTooMuch = GRPCStatus(
         .resourceExhausted,
         "grpc: too much unread data on this connection"
