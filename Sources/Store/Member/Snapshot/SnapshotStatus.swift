@@ -19,22 +19,28 @@ package struct SnapshotStatus: Hashable, Sendable {
     package let storageVersion: String
     package let isAuthEnabled: Bool
 
-    /// An array would be hashed and compared one byte at a time.
-    private struct Key: Hashable {
-        let bytes: [UInt8]
+    /// Stands for a key: two hashes with the process's random seed. Among a billion keys, two share
+    /// a digest less than once in 10^20 runs.
+    private struct Digest: Hashable {
+        private let halves: SIMD2<Int>
 
-        func hash(into hasher: inout Hasher) {
-            unsafe bytes.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
+        init(_ key: Span<UInt8>) {
+            var first = Hasher()
+            unsafe key.withUnsafeBytes { unsafe first.combine(bytes: $0) }
+            var second = first
+            first.combine(UInt8(1))
+            second.combine(UInt8(2))
+            halves = [first.finalize(), second.finalize()]
         }
 
-        static func == (left: Key, right: Key) -> Bool { left.bytes.hasSameBytes(as: right.bytes) }
+        func hash(into hasher: inout Hasher) { hasher.combine(halves.x) }
     }
 
     /// Reads the whole file, which is untrusted.
     ///
-    /// - Parameter countsKeys: Holds every key in memory.
+    /// - Parameter countsKeys: Takes about 40 bytes of memory for each key.
     package init(of file: any DiskFile, countsKeys: Bool = false) throws(SnapshotError) {
-        var keys: Set<Key> = []
+        var keys: Set<Digest> = []
         var checksum = CRC32C()
         var revision: Int64 = 0
         var rowCount = 0
@@ -54,7 +60,8 @@ package struct SnapshotStatus: Hashable, Sendable {
                     rowCount += 1
                     if isKeys, let row = RecordKey(key) {
                         revision = row.revision.main
-                        if countsKeys, let name = Record.key(in: value).map(Key.init) {
+                        if countsKeys, let fields = RecordFields(value) {
+                            let name = Digest(value.extracting(fields.key))
                             if row.isTombstone { keys.remove(name) } else { keys.insert(name) }
                         }
                     }
