@@ -161,6 +161,21 @@ extension EndToEndTests {
             await cluster.stop()
         }
 
+        @Test func `exec leaves the options of its program alone`() async throws {
+            let cluster = try await RunningCluster.start()
+            let outcome = try await cluster.operatorCommand(
+                "exec",
+                "-ndefault",
+                "quickstart",
+                "--",
+                "echo",
+                "-oyaml",
+                "-nshop"
+            )
+            #expect(outcome.output == "-oyaml -nshop\n", "\(outcome)")
+            await cluster.stop()
+        }
+
         @Test func `with --stop-on-exit, Ctrl-C stops all members`() async throws {
             let cluster = try await RunningCluster.start(arguments: ["--stop-on-exit"])
             #expect(cluster.members().count == 3)

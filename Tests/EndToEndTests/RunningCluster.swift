@@ -158,10 +158,10 @@ extension RunningCluster {
 
     /// Runs an operator subcommand against this state directory.
     func operatorCommand(_ arguments: String...) async throws -> Program.Outcome {
-        try await Program.run(
-            "\(builtPrograms())/etcd-operator",
-            arguments + ["--state-dir", stateDirectory]
-        )
+        var arguments = arguments
+        let end = arguments.firstIndex(of: "--") ?? arguments.endIndex
+        arguments.insert(contentsOf: ["--state-dir", stateDirectory], at: end)
+        return try await Program.run("\(builtPrograms())/etcd-operator", arguments)
     }
 
     /// The operator's last status; empty until there is one. It is read from the file, because

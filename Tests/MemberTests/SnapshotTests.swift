@@ -434,7 +434,8 @@ import Testing
     func `loading a snapshot with an invalid MVCC entry fails and writes no consistent index`()
         throws
     {
-        let good = (0..<20_000).map { number in
+        // More than one transaction takes.
+        let good = (0..<250_000).map { number in
             (key: RecordKey(Revision(main: 2, sub: number)).bytes, value: Self.record)
         }
         for bad in [
