@@ -14,6 +14,7 @@ extension Site {
         if let leader { world.history.observe(leader) }
         let branch = timeline.map { TrueTimeline(copying: $0) }
         let (old, copiedAt, count) = (spec, stage.now, timelines.count)
+        let oldSource = source
         let known = (checked, appliedUsers, userVersions, readyUsers, machine.launches)
         if generator.chance(0.5), let request = request("restore", &generator) {
             spec.restore = request
@@ -32,6 +33,9 @@ extension Site {
             machine.revert(to: disk)
             forgottenTime = copiedAt..<stage.now
             spec = old
+            // The old spec names the old source, so its user has to name the successor again.
+            if source !== oldSource { stage.count(.standbyRevertedToOldSource) }
+            source = oldSource
             (checked, appliedUsers, userVersions, readyUsers, machine.launches) = known
             guardedUsers = []
             (seenPasswords, untrueSince) = ([:], [:])

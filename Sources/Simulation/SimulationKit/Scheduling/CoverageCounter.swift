@@ -322,6 +322,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case promotedWithoutFirstBackup
     case stopAnnouncedAfterSwitchover
     case revertedWithoutLog
+    case standbyRevertedToOldSource
     case branchesInTwoStores
     case rangeBeganAtClockStep
     case clockSetBackInOutage
