@@ -97,6 +97,28 @@ import Testing
         #expect(fates(store).isEmpty)
     }
 
+    /// Pruning spares that backup, but the status warns only of the clusters whose backups stay.
+    @Test func `a lost ancestor stays if the choice of latest needs its last backup`() {
+        var store = Histories()
+        store.begin("x-1", .empty, at: 0)
+        store.backup("x-1", 5, at: 100)
+        store.begin("a-1", .empty, at: 200)
+        store.takeOver(by: "a-1")
+        let last = store.backup("a-1", 10, at: 300)
+        store.heartbeat("a-1", at: 950)
+        // The standby has read another store, and does not know `x`.
+        store.begin("b-1", .promotion, at: 1000, from: ("a-1", 10))
+        store.backup("b-1", 1010, at: 1005)
+        var pruned = store.seen(by: "b-1")
+        pruned.deleted[last.name] = last.time
+        #expect(!pruned.isCurrentLatest())
+        let found = fates(store, of: "b-1")
+        #expect(found.count == 2 && found.last == "this cluster was not recovered from it")
+        withKnownIssue("the backup stays without a warning") {
+            #expect(found.first != "expires")
+        }
+    }
+
     @Test func `every lost ancestor expires, and none is expired by a replaced cluster`() {
         var store = recovered()
         store.heartbeat("b-2", at: 1900)
