@@ -54,6 +54,23 @@ import Testing
         #expect(entry.id == .max && entry.identity == user)
     }
 
+    /// An etcd 3.6 in the same cluster would read or delete all keys from `k` on.
+    @Test func `an empty range end does not reach the log`() throws {
+        let key: [UInt8] = [0x0A, 1, 0x6B]
+        let compared: [UInt8] = [0x1A, 1, 0x6B]
+        let cases: [(KeyRequest.Kind, given: [UInt8], clean: [UInt8])] = [
+            (.delete, key + [0x12, 0], key),
+            (.txn, [0x12, 7, 0x1A, 5] + key + [0x12, 0], [0x12, 5, 0x1A, 3] + key),
+            (.txn, [0x12, 7, 0x0A, 5] + key + [0x12, 0], [0x12, 5, 0x0A, 3] + key),
+            (.txn, [0x0A, 6] + compared + [0x82, 4, 0], [0x0A, 3] + compared),
+        ]
+        for (kind, given, clean) in cases {
+            let entry = try LogRequest(kind, clientRequest: given.span, id: 7, identity: user)
+            let expected = try LogRequest(kind, clientRequest: clean.span, id: 7, identity: user)
+            #expect(entry.data == expected.data)
+        }
+    }
+
     @Test(arguments: [(1, true), (33, true), (128, true), (160, false), (5_000, false)])
     func `a client's transaction has a limited depth`(depth: Int, isAccepted: Bool) {
         func field(_ number: UInt8, _ content: [UInt8]) -> [UInt8] {

@@ -4,9 +4,10 @@ internal import FoundationEssentials
 
 /// Decodes the log entry of a `KeyRequest` without copying its values.
 ///
-/// It takes only what every protobuf library reads alike: known fields, numbers in their shortest
-/// form, and no submessage in pieces. So a client's bytes that pass can go into the log as they
-/// are. Every function returns nil for anything else.
+/// It takes only what every kind of member reads alike: known fields, numbers in their shortest
+/// form, no submessage in pieces, and no empty bytes. Before 3.7, etcd takes an empty `range_end`
+/// that is present for one without a bound. So a client's bytes that pass can go into the log as
+/// they are. Every function returns nil for anything else.
 struct CanonicalDecoder {
     static let firstRequestField: UInt64 = 3
     static let headerField: UInt64 = 100
@@ -90,8 +91,8 @@ struct CanonicalDecoder {
         var put = KeyRequest.Put()
         let isKnown = fields(range) { number, value in
             switch (number, value) {
-            case (1, .bytes(let key)): put.key = data[key]
-            case (2, .bytes(let value)): put.value = data[value]
+            case (1, .bytes(let key)) where !key.isEmpty: put.key = data[key]
+            case (2, .bytes(let value)) where !value.isEmpty: put.value = data[value]
             case (3, .varint(let lease)): put.lease = Int64(bitPattern: lease)
             case (4, .varint(let flag)): put.prevKv = flag != 0
             case (5, .varint(let flag)): put.ignoreValue = flag != 0
@@ -107,8 +108,8 @@ struct CanonicalDecoder {
         var deletion = KeyRequest.Deletion()
         let isKnown = fields(range) { number, value in
             switch (number, value) {
-            case (1, .bytes(let key)): deletion.key = data[key]
-            case (2, .bytes(let end)): deletion.rangeEnd = data[end]
+            case (1, .bytes(let key)) where !key.isEmpty: deletion.key = data[key]
+            case (2, .bytes(let end)) where !end.isEmpty: deletion.rangeEnd = data[end]
             case (3, .varint(let flag)): deletion.prevKv = flag != 0
             default: return false
             }
@@ -121,8 +122,10 @@ struct CanonicalDecoder {
         var request = RangeRequest()
         let isKnown = fields(range) { number, value in
             switch (number, value) {
-            case (1, .bytes(let key)): request.key = Data(copying: data[key].span)
-            case (2, .bytes(let end)): request.rangeEnd = Data(copying: data[end].span)
+            case (1, .bytes(let key)) where !key.isEmpty:
+                request.key = Data(copying: data[key].span)
+            case (2, .bytes(let end)) where !end.isEmpty:
+                request.rangeEnd = Data(copying: data[end].span)
             case (3, .varint(let limit)): request.limit = Int64(bitPattern: limit)
             case (4, .varint(let value)): request.revision = Int64(bitPattern: value)
             case (5, .varint(let order)): return Self.set(&request.sortOrder, to: order)
@@ -148,8 +151,8 @@ struct CanonicalDecoder {
             switch (number, value) {
             case (1, .varint(let result)): return Self.set(&comparison.result, to: result)
             case (2, .varint(let target)): return Self.set(&comparison.target, to: target)
-            case (3, .bytes(let key)): comparison.key = data[key]
-            case (64, .bytes(let end)): comparison.rangeEnd = data[end]
+            case (3, .bytes(let key)) where !key.isEmpty: comparison.key = data[key]
+            case (64, .bytes(let end)) where !end.isEmpty: comparison.rangeEnd = data[end]
             case (4...6, .varint), (7, .bytes), (8, .varint):
                 return exchange(&operand, with: (number, value)) == nil
             default: return false
