@@ -86,6 +86,29 @@ import Testing
         #expect(world.violations.isEmpty)
     }
 
+    /// Raft puts an empty entry in place of a membership change that overlaps another.
+    @Test func `an empty entry within a term extends no lease`() throws {
+        let world = try cluster()
+        let leader = try #require(world.leader)
+        try grant(1, ttl: 5, world, on: leader)
+        world.run(milliseconds: 3_000)
+        let member = try #require(world.machines[leader].member)
+        let before = member.appliedIndex
+        member.receive(
+            Message(
+                kind: .propose,
+                to: NodeID(rawValue: world.machines[leader].id.rawValue),
+                from: NodeID(rawValue: world.machines[(leader + 1) % 3].id.rawValue),
+                entries: [Entry(term: .zero, index: .zero, data: [])]
+            )
+        )
+        world.wake(leader)
+        world.run(milliseconds: 500)
+        #expect(member.appliedIndex > before && has(1, world, on: leader))
+        world.run(milliseconds: 3_000)
+        #expect(!has(1, world, on: leader))
+    }
+
     @Test
     func `only the leader renews leases, and followers respond that they are not primary`() throws {
         let world = try cluster()

@@ -231,8 +231,9 @@ final class LeaseManager {
     // MARK: Leadership
 
     /// Call when the first entry of the current term, and thus every earlier entry, is applied.
+    /// A later empty entry changes nothing: it would revive leases whose revocation is in the log.
     func promoteIfLeader() {
-        guard member.isLeader else { return }
+        guard member.isLeader, !isPrimary else { return }
         lessor.promote(member.keyspace.allLeases, electionTicks: member.leaseExtensionTicks)
         promotedTerm = member.term
     }
