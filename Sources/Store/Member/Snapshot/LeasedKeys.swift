@@ -6,12 +6,11 @@ struct LeasedKeys {
     private(set) var leases: [[UInt8]: Int64] = [:]
 
     /// - Returns: False if the value is not a record.
-    mutating func add(_ row: RecordKey, _ value: [UInt8]) -> Bool {
-        guard let record = Record(value) else { return false }
-        if record.lease != 0, !row.isTombstone {
-            leases[Array(record.key)] = record.lease
-        } else if !leases.isEmpty {
-            leases[Array(record.key)] = nil
+    mutating func add(_ row: RecordKey, _ value: Span<UInt8>) -> Bool {
+        guard let fields = RecordFields(value) else { return false }
+        let lease = fields.lease == 0 || row.isTombstone ? nil : fields.lease
+        if lease != nil || !leases.isEmpty {
+            leases[[UInt8](copying: value.extracting(fields.key))] = lease
         }
         return true
     }

@@ -23,7 +23,7 @@ package final class LeasesRevokedView: BackendView {
         var last: Int64 = 0
         var isDamaged = false
         try view.scan(.key, from: []) { key, value in
-            guard let row = RecordKey(key), leased.add(row, [UInt8](copying: value)) else {
+            guard let row = RecordKey(key), leased.add(row, value) else {
                 isDamaged = true
                 return false
             }

@@ -73,7 +73,7 @@ package final class PointInTimeView: BackendView {
             }
             last = min(row.revision.main, revision)
             guard row.revision.main <= revision else { return false }
-            guard leased.add(row, [UInt8](copying: value)) else {
+            guard leased.add(row, value) else {
                 isDamaged = true
                 return false
             }
@@ -92,7 +92,7 @@ package final class PointInTimeView: BackendView {
             guard continues else { return }
             try rows.add(delta, upTo: revision) { row, value in
                 // `DeltaRows` has validated the record.
-                _ = leased.add(row, value)
+                _ = leased.add(row, value.span)
                 if let start, row < start { return true }
                 let key = row.bytes
                 continues = body(key.span, value.span)

@@ -127,7 +127,7 @@ package struct StagedStore {
         var leased = LeasedKeys()
         var isDamaged = false
         try backend.scan(.key, from: []) { key, value in
-            guard let row = RecordKey(key), leased.add(row, [UInt8](copying: value)) else {
+            guard let row = RecordKey(key), leased.add(row, value) else {
                 isDamaged = true
                 return false
             }
