@@ -26,8 +26,7 @@ import Testing
         contents.notes.listed = Set(contents.origins.keys)
         let name = ClusterName(name: "orders")
         return contents.earlierClusters(named: name, at: Timestamp(seconds: time)).map { cluster in
-            guard case .stays(let why) = cluster.fate else { return "\(cluster.fate)" }
-            return why
+            cluster.fate.reasonToStay ?? "\(cluster.fate)"
         }
     }
 
@@ -97,11 +96,10 @@ import Testing
         #expect(fates(store).isEmpty)
     }
 
-    /// Pruning spares that backup, but the status warns only of the clusters whose backups stay.
-    @Test func `a lost ancestor stays if the choice of latest needs its last backup`() {
+    @Test func `a lost ancestor is reported while the choice of latest needs its last backup`() {
         var store = Histories()
         store.begin("x-1", .empty, at: 0)
-        store.backup("x-1", 5, at: 100)
+        let oldest = store.backup("x-1", 5, at: 100)
         store.begin("a-1", .empty, at: 200)
         store.takeOver(by: "a-1")
         let last = store.backup("a-1", 10, at: 300)
@@ -112,11 +110,11 @@ import Testing
         var pruned = store.seen(by: "b-1")
         pruned.deleted[last.name] = last.time
         #expect(!pruned.isCurrentLatest())
-        let found = fates(store, of: "b-1")
-        #expect(found.count == 2 && found.last == "this cluster was not recovered from it")
-        withKnownIssue("the backup stays without a warning") {
-            #expect(found.first != "expires")
-        }
+        let unrelated = "this cluster was not recovered from it"
+        let needed = "`latest` would be ambiguous without its last backup"
+        #expect(fates(store, of: "b-1") == [needed, unrelated])
+        store.contents.deleted[oldest.name] = oldest.time
+        #expect(fates(store, of: "b-1") == ["expires", unrelated])
     }
 
     @Test func `every lost ancestor expires, and none is expired by a replaced cluster`() {

@@ -6,10 +6,21 @@ package struct EarlierCluster: Hashable, Sendable {
     package enum Fate: Hashable, Sendable {
         /// It is a lost ancestor, so its timelines expire like the current cluster's earlier ones.
         case expires
+        /// Like `expires`, but `latest` needs its last backup, which pruning therefore spares.
+        case keepsLast
         /// It may still run, and has not had the time to show that.
         case undecided
         /// Only a user may delete its backups.
         case stays(why: String)
+
+        /// Why some of its backups never expire; nil if all of them may.
+        package var reasonToStay: String? {
+            switch self {
+            case .expires, .undecided: nil
+            case .keepsLast: "`latest` would be ambiguous without its last backup"
+            case .stays(let why): why
+            }
+        }
     }
 
     package let uid: String
@@ -35,8 +46,19 @@ extension BackupSeries.Contents {
         }
         return Set(notes.listed.map(\.uid)).subtracting([current.uid]).sorted().map { uid in
             let own = recoveries.filter { $0.parent?.timeline.uid == uid && $0.timeline.uid != uid }
-            return EarlierCluster(uid: uid, fate: fate(of: uid, recoveredBy: own, at: now))
+            let found = fate(of: uid, recoveredBy: own, at: now)
+            let backups = kept.filter { $0.uid == uid }
+            let isNeeded = found == .expires && needsForLatest(backups, isFull: isFull)
+            return EarlierCluster(uid: uid, fate: isNeeded ? .keepsLast : found)
         }
+    }
+
+    /// Whether `isCurrentLatest` would not hold without these backups.
+    package func needsForLatest(_ backups: [Backup], isFull: Bool) -> Bool {
+        if backups.isEmpty { return false }
+        var after = self
+        for backup in backups { after.deleted[backup.name] = backup.time }
+        return !after.isCurrentLatest(isFull: isFull)
     }
 
     /// Whether a new cluster would restore a backup of the `current` timeline, without asking.

@@ -193,7 +193,7 @@ extension SuccessionObservation {
         let earlier = contents.earlierClusters(of: record, at: contents.now)
         let staying: [Leftover] = earlier.compactMap { cluster in
             let kept = contents.kept.filter { $0.uid == cluster.uid }
-            guard case .stays(let why) = cluster.fate, !kept.isEmpty else { return nil }
+            guard let why = cluster.fate.reasonToStay, !kept.isEmpty else { return nil }
             let bytes = kept.reduce(0) { $0 + $1.object.size }
             return Leftover(uid: cluster.uid, count: kept.count, bytes: bytes, why: why)
         }

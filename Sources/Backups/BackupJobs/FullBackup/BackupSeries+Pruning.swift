@@ -74,7 +74,7 @@ extension BackupSeries {
         {
             let marks = all?.backups.filter { all?.deleted[$0.name] != nil } ?? []
             if marks.contains(where: { $0.uid == earlier.uid }) { uids.insert(earlier.uid) }
-            if earlier.fate == .expires { lost.insert(earlier.uid) }
+            if earlier.fate == .expires || earlier.fate == .keepsLast { lost.insert(earlier.uid) }
         }
         let hasOwn = contents.present.contains { $0.timeline == record.timeline }
         for uid in uids.union(lost).sorted() {
@@ -101,9 +101,7 @@ extension BackupSeries {
 
     /// Marks an ancestor's backups, unless their absence would change what `latest` means.
     private func expire(_ backups: [Backup], _ all: Contents, isFull: Bool) throws(StoreError) {
-        var after = all
-        for backup in backups { after.deleted[backup.name] = backup.time }
-        guard !backups.isEmpty, after.isCurrentLatest(isFull: isFull) else { return }
+        if all.needsForLatest(backups, isFull: isFull) { return }
         for backup in backups { try delete(backup) }
     }
 
