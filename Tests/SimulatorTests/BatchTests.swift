@@ -95,7 +95,7 @@ import Testing
         let rare = [
             "stepMemberKept", "stepRecoveryCancelled", "stepLatched", "stepTrashPurged",
             "writeForgiven", "stoppedAsAdvised", "stoppedForDeletedDatabase", "passUncompacted",
-            "quotaRaisedAsAdvised", "slowSnapshotReceived",
+            "quotaRaisedAsAdvised", "slowSnapshotReceived", "restoredWithOtherPasswords",
         ]
         for (kind, count) in run.summary.occasions where count == 0 && !rare.contains(kind) {
             Issue.record("\(kind) never came about")

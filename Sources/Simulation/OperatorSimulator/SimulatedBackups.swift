@@ -146,7 +146,12 @@ extension OperatorWorld {
         )
         tools.restoredUsers = { [unowned self] clusterID, snapshot, member throws(OperatorError) in
             if let site { return try site.restore(snapshot, as: clusterID, member) }
-            return try snapshot.story.auth.restored(for: member, on: disk, alias: aliased)
+            let old = snapshot.story.auth
+            let new = try old.restored(for: member, on: disk, alias: aliased)
+            if let new, old.isEnabled, new.users != old.users {
+                stage.count(.restoredWithOtherPasswords)
+            }
+            return new
         }
         tools.keepsLeases = site?.bug == .keepsLeases
         tools.builtOneOfSeveral = { [unowned self] seed throws(OperatorError) in try mayLose(seed) }

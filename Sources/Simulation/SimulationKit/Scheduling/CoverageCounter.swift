@@ -129,6 +129,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case stepRestoreBegun
     /// A restored cluster replaced the previous one.
     case restored
+    /// A snapshot with authentication had other passwords than the cluster that restored it.
+    case restoredWithOtherPasswords
     /// A seed was built as one of several.
     case seedBuiltTogether
     case seedLost
