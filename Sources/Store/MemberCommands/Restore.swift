@@ -144,6 +144,8 @@ struct Restore {
         let began = NIODeadline.now()
         try onDisk { () throws(DiskError) in
             for target in targets { try target.begin(on: call.disk) }
+            // Creating a directory syncs, which would later wait for the first database's writes.
+            for target in others { try call.disk.createDirectory(target.work + form.folder) }
         }
         let log = try prepareLog(in: first.work)
         defer { log.lock?.release() }
@@ -317,10 +319,11 @@ struct Restore {
         let summary: SnapshotSummary
         let hash: UInt32
         do throws(Fatal) {
-            (summary, hash) = try load(file, into: backend) { bytes in
-                progress.reached(bytes)
-                if isKept { data.startWriteback() }
+            let loading = { () throws(Fatal) in
+                try load(file, into: backend) { progress.reached($0) }
             }
+            (summary, hash) =
+                try isKept ? data.syncing(orThrow: { .disk($0) }, during: loading) : loading()
         } catch {
             // Free the space now. The next restore removes what is left, or reports why it cannot.
             backend.close()

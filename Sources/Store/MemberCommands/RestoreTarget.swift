@@ -78,7 +78,7 @@ struct RestoreTarget: Sendable {
     }
 
     /// Gives each of `targets` a durable copy of the database that was built for this member. The
-    /// first members of a cluster differ only in their WALs.
+    /// first members of a cluster differ only in their WALs. Each must have the `folder` already.
     func copyDatabase(
         in folder: String,
         to targets: [RestoreTarget],
@@ -98,10 +98,12 @@ struct RestoreTarget: Sendable {
         from source: RestoreTarget,
         on disk: any Disk
     ) throws(DiskError) {
-        try disk.createDirectory(work + folder)
         for name in try disk.list(source.work + folder) where name != "lock.mdb" {
             let file = try disk.open("\(work)\(folder)/\(name)", .create)
-            try file.fill(from: try disk.open("\(source.work)\(folder)/\(name)", .read))
+            let original = try disk.open("\(source.work)\(folder)/\(name)", .read)
+            try file.syncing(orThrow: \.self) { () throws(DiskError) in
+                try file.fill(from: original)
+            }
             try file.sync()
         }
     }
