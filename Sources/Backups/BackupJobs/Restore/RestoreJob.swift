@@ -244,17 +244,26 @@ package struct RestoreJob: Sendable {
             defer { file.close() }
             prepared.hasHash = try fetch(backup, past.series, past.spec, to: file)
             place.tell("checking backup \(backup.name)")
-            let facts = try await snapshots.facts(of: path)
+            async let checked = check(path)
+            try onDisk { () throws(DiskError) in try file.sync() }
+            let facts = try await checked.get()
             guard facts.hash == backup.hash else {
                 let what = "backup \(backup.name) does not match the hash in its manifest"
                 throw OperatorError(.damaged, what)
             }
-            // Sync after the check, so that writeback overlaps with it.
-            try onDisk { () throws(DiskError) in try file.sync() }
             if past.isBackup { return facts.hashRevision }
         }
         try await past.complete(with: replay(on: path)) { place.tell($0) }
         return try await snapshots.facts(of: path).hashRevision
+    }
+
+    /// Returns a `Result`, because `async let` loses the type of an error.
+    private func check(_ path: String) async -> Result<SnapshotFacts, OperatorError> {
+        do {
+            return .success(try await snapshots.facts(of: path))
+        } catch {
+            return .failure(error)
+        }
     }
 
     func replay(on path: String) -> Replay {
