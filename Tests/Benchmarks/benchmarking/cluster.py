@@ -34,13 +34,15 @@ class Setup:
     quota: int = 8 << 30
     # Seconds that a member may take to respond, and half of it to start.
     timeout: float = 60
-    # With `tls`: clients and peers need certificates, and `running` enables authentication.
+    # With `tls`: clients and peers need certificates, as in the operator's default cluster.
+    is_mutual: bool = False
+    # With `is_mutual`: `running` enables authentication.
     has_users: bool = False
 
     def __post_init__(self) -> None:
         if self.tls:
             create_certificate(self.scratch)
-        for name, subject in users.SUBJECTS.items() if self.has_users else ():
+        for name, subject in users.SUBJECTS.items() if self.is_mutual else ():
             create_client_certificate(self.scratch, name, subject)
 
     @property
@@ -56,7 +58,7 @@ class Setup:
         if not self.certificate:
             return {}
         contexts = {user: tls_context(self.certificate) for user in (users.ROOT, users.CLIENT)}
-        for user, context in contexts.items() if self.has_users else ():
+        for user, context in contexts.items() if self.is_mutual else ():
             context.load_cert_chain(*self.key_pair(user))
         return contexts
 
@@ -72,7 +74,7 @@ class Setup:
     def client_flags(self, members: "list[Member]", user: str = users.CLIENT) -> list[str]:
         """For etcdctl and benchmark."""
         flags = ["--endpoints=" + ",".join(self.url(member.port) for member in members)]
-        if self.has_users:
+        if self.is_mutual:
             certificate, key = self.key_pair(user)
             flags += [f"--cert={certificate}", f"--key={key}"]
         return flags + ([f"--cacert={self.certificate}"] if self.tls else [])
@@ -125,7 +127,7 @@ class Member:
         if not setup.tls:
             return HTTPConnection("127.0.0.1", port, timeout=setup.timeout)
         context = create_default_context(cafile=setup.certificate)
-        if setup.has_users:
+        if setup.is_mutual:
             context.load_cert_chain(*setup.key_pair(users.NAMELESS))
         return HTTPSConnection("127.0.0.1", port, timeout=setup.timeout, context=context)
 
@@ -249,15 +251,15 @@ def serving_flags(setup: Setup, port: int) -> list[str]:
         for name in ("cert-file", "peer-cert-file", "peer-trusted-ca-file"):
             flags[name] = str(setup.certificate)
         flags["key-file"] = flags["peer-key-file"] = str(setup.scratch / "tls.key")
-    if setup.has_users:
+    if setup.is_mutual:
         flags["trusted-ca-file"] = str(setup.certificate)
         flags["client-cert-auth"] = flags["peer-client-cert-auth"] = "true"
     return [f"--{name}={value}" for name, value in flags.items()]
 
 
 @contextlib.contextmanager
-def running(setup: Setup, server: Server, size: int, restore: Command = ()) -> Iterator[Cluster]:
-    """A new cluster, whose processes and data are gone afterwards."""
+def launched(setup: Setup, server: Server, size: int, restore: Command = ()) -> Iterator[Cluster]:
+    """A new cluster that may not serve yet. Its processes and data are gone afterwards."""
     # Otherwise the load could go to another server that listens there.
     for port in range(setup.first_port, setup.first_port + PORTS_PER_MEMBER * size):
         if port > 65535 or not is_free(port):
@@ -270,11 +272,18 @@ def running(setup: Setup, server: Server, size: int, restore: Command = ()) -> I
             cluster.restore(restore)
         for port in cluster.ports:
             cluster.launch(port)
+        yield cluster
+    finally:
+        cluster.kill(*cluster.members)
+        shutil.rmtree(directory)
+
+
+@contextlib.contextmanager
+def running(setup: Setup, server: Server, size: int, restore: Command = ()) -> Iterator[Cluster]:
+    """A new cluster that serves. Its processes and data are gone afterwards."""
+    with launched(setup, server, size, restore) as cluster:
         cluster.wait_for_leader()
         if setup.has_users:
             users.enable(cluster.leader.endpoint, cluster.leader.client)
             cluster.catch_up()
         yield cluster
-    finally:
-        cluster.kill(*cluster.members)
-        shutil.rmtree(directory)

@@ -85,7 +85,12 @@ class Runner:
         scratch.mkdir(exist_ok=True)
         port = self.setup.first_port + PORTS_PER_SERVER * is_ours
         setup = replace(
-            self.setup, scratch=scratch, first_port=port, tls=group.tls, has_users=group.tls
+            self.setup,
+            scratch=scratch,
+            first_port=port,
+            tls=group.tls,
+            is_mutual=group.tls,
+            has_users=group.tls,
         )
         with running(setup, subject, group.members) as cluster:
             if group.data:
