@@ -4,20 +4,24 @@
     # With the chart installed:
     .ci/kube-lab exec -- Tests/Benchmarks/measure failover --kubernetes
 
-A client begins a write every 10 ms, each on a connection of its own, so no write waits for an
-earlier one. The pause is the longest time between two responses.
+A client begins a write every 10 ms, each on a connection that no other write is using, so no write
+waits for an earlier one. The pause is the longest time between two responses.
 
-On one machine the client uses a member that survives. On Kubernetes it uses the Service, and only
-the leader's process is killed.
+On one machine, clients and peers have mutual TLS. The client uses a member that survives, and opens
+its connections before the fault, so that the pause includes none of its handshakes.
+
+On Kubernetes, the cluster is plaintext and only the leader's process is killed. Each write opens a
+new connection to the Service, which chooses the member.
 """
 
+import contextlib
 import itertools
 import os
 import signal
 import threading
 import time
 from argparse import ArgumentParser, Namespace
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
@@ -30,7 +34,7 @@ from ..options import Runtime, add_common, add_engines, add_port, runtime, serve
 from ..processes import command_lines
 from ..resources import CLUSTER, healthy_voters, is_steady
 from ..rpc import Endpoint
-from ..traffic import pair, takes_writes
+from ..traffic import ABSENT, SERIALIZABLE, pair, takes_writes
 from ..waiting import background, wait
 
 # The position of the victim, where the leader comes first, and its signal.
@@ -40,21 +44,61 @@ FAULTS = {
     "The leader crashes": (0, signal.SIGKILL),
     "The leader goes silent": (0, signal.SIGSTOP),
 }
+PROBE = pair(b"/probe", b"x")
+# Seconds after which a write is abandoned, and its connection with it.
+TIMEOUT = 1
+# Enough for a pause of five seconds in which no write gets a response.
+CONNECTIONS = 500
+
+# Returns whether the write was acknowledged.
+Write = Callable[[], bool]
 
 
-def pause_ms(endpoint: Endpoint, fault: Callable[[], None]) -> float:
+def write_on_new_connection(endpoint: Endpoint) -> bool:
+    return endpoint.attempt("KV/Put", PROBE, TIMEOUT) is not None
+
+
+@contextlib.contextmanager
+def connected(endpoint: Endpoint) -> Iterator[Write]:
+    """Yields a write for any thread. It connects only if all connections are busy or lost."""
+    with contextlib.ExitStack() as stack:
+        idle = [stack.enter_context(endpoint.connect(TIMEOUT)) for _ in range(CONNECTIONS)]
+
+        def write() -> bool:
+            try:
+                connection = idle.pop()
+            except IndexError:
+                return write_on_new_connection(endpoint)
+            try:
+                connection.call("KV/Put", PROBE)
+            except OSError:
+                connection.close()
+                return False
+            except Failed:
+                idle.append(connection)
+                return False
+            idle.append(connection)
+            return True
+
+        # A response shows that the member has finished its part of the handshake too.
+        for each in idle:
+            each.call("KV/Range", ABSENT + SERIALIZABLE)
+        yield write
+
+
+def pause_ms(write: Write, fault: Callable[[], None]) -> float:
     responses: list[float] = []
 
     def put() -> None:
-        if endpoint.attempt("KV/Put", pair(b"/probe", b"x"), timeout=1) is not None:
+        if write():
             responses.append(time.monotonic())
 
-    def write(done: threading.Event) -> None:
+    def keep_writing(done: threading.Event) -> None:
         with ThreadPoolExecutor(128) as pool:
             while not done.wait(0.01):
                 pool.submit(put)
 
-    with background(write):
+    with background(keep_writing):
         wait("writes are acknowledged", lambda: len(responses) > 50, step=0.01)
         first = len(responses) - 1
         fault()
@@ -70,13 +114,15 @@ def on_one_machine(options: Namespace) -> None:
     flags = (f"--election-timeout={timeout}", f"--heartbeat-interval={timeout // 10}")
     timed = [replace(server, flags=server.flags + flags) for server in servers(options)]
     with scratch() as directory:
+        setup = Setup(directory, options.port, tls=True, is_mutual=True)
         for _, name in itertools.product(range(options.runs), FAULTS):
             progress(name)
             (victim, number), figures = FAULTS[name], Figures()
             for server in timed:
-                with running(Setup(directory, options.port), server, 3) as cluster:
+                with running(setup, server, 3) as cluster:
                     fault = partial(cluster.members[victim].process.send_signal, number)
-                    figures[f"{server.name}, ms"] = pause_ms(cluster.members[2].endpoint, fault)
+                    with connected(cluster.members[2].endpoint) as write:
+                        figures[f"{server.name}, ms"] = pause_ms(write, fault)
             cases[name].append(figures)
     show_cases("Pause of writes", cases)
 
@@ -105,7 +151,8 @@ def on_kubernetes(options: Namespace) -> None:
             service = operator.endpoints()[0]
             wait("the Service takes writes", partial(takes_writes, service))
             kill = partial(os.kill, leader_pid(operator), signal.SIGKILL)
-            runs.append({"pause of writes, ms": pause_ms(service, kill)})
+            write = partial(write_on_new_connection, service)
+            runs.append({"pause of writes, ms": pause_ms(write, kill)})
     show("The leader crashes", runs)
 
 
