@@ -1,8 +1,8 @@
 """What clients notice of a slow or stalled disk.
 
-Three members get 100 writes a second each. A watcher and the holder of a 5 s lease start on the
-member with the bad disk. After an error, or 5 s without a response to a write or renewal, a client
-repeats its request at the next member.
+Three members with mutual TLS get 100 writes a second each. A watcher and the holder of a 5 s lease
+start on the member with the bad disk. After an error, or 5 s without a response to a write or
+renewal, a client connects to the next member and repeats its request.
 """
 
 import contextlib
@@ -155,10 +155,11 @@ def configure(parser: ArgumentParser) -> None:
 def measure(options: Namespace) -> None:
     syncs = Syncs()
     with scratch() as directory:
+        setup = Setup(directory, options.port, tls=True, is_mutual=True)
         for server in servers(options):
             cases: dict[str, list[Figures]] = {name: [] for name in options.only}
             for _, name in itertools.product(range(options.runs), cases):
                 progress(f"{server.name}: {name}")
-                with running(Setup(directory, options.port), server, 3) as cluster:
+                with running(setup, server, 3) as cluster:
                     cases[name].append(one_run(cluster, syncs, FAULTS[name]))
             show_cases(server.name, cases)
