@@ -2,18 +2,18 @@
 
 from pathlib import Path
 
-from .commands import output_of, run, started
+from .commands import Command, output_of, run, started
 from .figures import Figures
 from .rpc import Endpoint
 from .waiting import LIMIT, timed
 
 
-def save_snapshot(etcdctl: Path, source: Endpoint, file: Path) -> Figures:
+def save_snapshot(etcdctl: Path, source: Endpoint, file: Path, tls_flags: Command = ()) -> Figures:
     """Writes `file`, and then FILE.zst: etcdctl 3.5 cannot write to a pipe."""
 
     def save() -> None:
-        address = f"--endpoints={source.host}:{source.port}"
-        with started([etcdctl, address, "snapshot", "save", file]) as process:
+        address = f"--endpoints={'https' if source.tls else 'http'}://{source.host}:{source.port}"
+        with started([etcdctl, address, *tls_flags, "snapshot", "save", file]) as process:
             output_of("etcdctl", process, LIMIT)
 
     saving = timed(save)

@@ -7,6 +7,9 @@ A recovery starts a new operator, with an empty state directory, a copy of the s
 `restore`. By hand, it is unzstd, three parallel `etcdutl snapshot restore`, and three etcd that
 each accept a write. Both must end with all keys on each member.
 
+All clusters have mutual TLS for clients and peers. The operator creates its certificates during the
+recovery. Those for etcd are created before the clock starts.
+
 Memory is anonymous memory, sampled every 100 ms in all our processes: operator, members, jobs and
 commands. The disk needs about ten times the size. The ports are free ones on the loopback.
 """
@@ -18,10 +21,13 @@ import shutil
 import time
 from argparse import ArgumentParser, Namespace
 from collections.abc import Iterator
+from dataclasses import replace
+from functools import cache, partial
 from pathlib import Path
+from ssl import SSLContext
 
 from .. import MIB, UPSTREAM, Failed, Json, progress
-from ..cluster import PORTS_PER_MEMBER, Setup, running
+from ..cluster import PORTS_PER_MEMBER, Setup, launched
 from ..commands import require, run, scratch
 from ..etcd_tools import save_snapshot
 from ..figures import Figures, show, show_ratio
@@ -30,13 +36,14 @@ from ..network import free_ports
 from ..options import add_common, add_count, add_etcd, etcd_binary, new_operator
 from ..processes import anonymous_mib
 from ..resources import CLUSTER, has_backups, healthy_voters, is_ready
-from ..rpc import Endpoint
+from ..rpc import Endpoint, tls_context
 from ..servers import upstream
 from ..traffic import count_keys, fill, pair, takes_writes
 from ..waiting import LIMIT, Condition, sampled, seconds_until, timed
 
 # The operator probes a new member more often for its first ten seconds.
 SETTLE_SECONDS = 15
+POLL_SECONDS = 0.05
 
 
 def key_count(options: Namespace) -> int:
@@ -58,6 +65,8 @@ def quota(options: Namespace) -> int:
 def cluster_spec(options: Namespace, operator: Operator, replicas: int) -> Json:
     return {
         "replicas": replicas,
+        # The operator's default, where `manifest` would add `Disabled`.
+        "tls": {},
         "network": {"basePort": free_ports(20)},
         "storage": {"quota": quota(options)},
         "backup": {
@@ -66,6 +75,21 @@ def cluster_spec(options: Namespace, operator: Operator, replicas: int) -> Json:
             "store": operator.store(),
         },
     }
+
+
+def client_files(operator: Operator) -> tuple[Path, Path]:
+    """The operator's own CA file, and its certificate with the key.
+
+    Running `credentials` would take CPU time from the recovery that is being timed.
+    """
+    return operator.path("pki/operator/ca.crt"), operator.path("pki/operator/tls.pem")
+
+
+def client_context(operator: Operator) -> SSLContext:
+    authority, identity = client_files(operator)
+    context = tls_context(authority)
+    context.load_cert_chain(identity)
+    return context
 
 
 def check_keys(options: Namespace, endpoints: list[Endpoint]) -> None:
@@ -92,13 +116,15 @@ def back_up(options: Namespace, store: Path, file: Path) -> list[Figures]:
         operator.bring_up({CLUSTER: cluster_spec(options, operator, replicas=1)})
         # A new cluster gets a backup at once, which must not run beside the measured ones.
         operator.wait("the first backup is stored", lambda: has_backups(operator.status(), 1))
-        source = operator.leader()
+        source = replace(operator.leader(), tls=client_context(operator))
+        authority, identity = client_files(operator)
+        flags = [f"--cacert={authority}", f"--cert={identity}", f"--key={identity}"]
         fill(source, range(key_count(options)), lambda: value(options))
         time.sleep(SETTLE_SECONDS)
         for number in range(1, options.runs + 1):
             progress(f"backup {number} of {options.runs}")
             os.sync()
-            by_hand = save_snapshot(etcdctl, source, file)
+            by_hand = save_snapshot(etcdctl, source, file, flags)
             file.unlink()
             os.sync()
             with peak_memory(operator, "backup") as memory:
@@ -115,9 +141,13 @@ def recover(options: Namespace, store: Path) -> Figures:
         spec = cluster_spec(options, operator, replicas=3)
         spec["restore"] = {"id": "recovery", "from": {"backup": "latest"}}
         operator.declare({CLUSTER: spec})
-        first = Endpoint(spec["network"]["basePort"])
+        port = spec["network"]["basePort"]
+        context = cache(lambda: client_context(operator))
         conditions: dict[str, Condition] = {
-            "recovery to first write": lambda: takes_writes(first),
+            "recovery to first write": lambda: (
+                all(path.exists() for path in client_files(operator))
+                and takes_writes(Endpoint(port, tls=context()))
+            ),
             "recovery to three members": lambda: (
                 is_ready(status := operator.status()) and len(healthy_voters(status)) == 3
             ),
@@ -126,8 +156,9 @@ def recover(options: Namespace, store: Path) -> Figures:
         with peak_memory(operator, "recovery") as memory:
             begin = time.monotonic()
             operator.start()
-            figures = seconds_until(conditions, begin, LIMIT, step=0.05)
-        check_keys(options, [operator.endpoint(each) for each in healthy_voters(operator.status())])
+            figures = seconds_until(conditions, begin, LIMIT, POLL_SECONDS)
+        voters = map(operator.endpoint, healthy_voters(operator.status()))
+        check_keys(options, [replace(each, tls=context()) for each in voters])
     return figures | memory
 
 
@@ -135,15 +166,23 @@ def recover_by_hand(options: Namespace, file: Path) -> Figures:
     etcd = upstream(etcd_binary(options, "etcd"))
     restore = (etcd_binary(options, "etcdutl"), "snapshot", "restore", file)
     port = free_ports(3 * PORTS_PER_MEMBER)
-    setup = Setup(file.parent, port, quota=quota(options), timeout=LIMIT)
+    setup = Setup(file.parent, port, tls=True, is_mutual=True, quota=quota(options), timeout=LIMIT)
+    endpoints = [setup.endpoint(port + PORTS_PER_MEMBER * index) for index in range(3)]
     os.sync()
     begin = time.monotonic()
     run("zstd", "--decompress", "--quiet", f"{file}.zst")
-    with running(setup, etcd, 3, restore) as cluster:
-        for member in cluster.members:
-            member.call("KV/Put", pair(b"/probe", b"x"))
-        seconds = time.monotonic() - begin
-        check_keys(options, [member.endpoint for member in cluster.members])
+    with launched(setup, etcd, 3, restore) as cluster:
+
+        def accepts_write(endpoint: Endpoint) -> bool:
+            cluster.check_running()
+            # etcd holds a connection until it serves. Waiting on it costs a single handshake.
+            return endpoint.attempt("KV/Put", pair(b"/probe", b"x"), timeout=10) is not None
+
+        conditions: dict[str, Condition] = {
+            f"a write on port {each.port}": partial(accepts_write, each) for each in endpoints
+        }
+        seconds = max(seconds_until(conditions, begin, LIMIT, POLL_SECONDS).values())
+        check_keys(options, endpoints)
     file.unlink()
     return {"by hand to three members, s": seconds}
 
