@@ -109,13 +109,13 @@ def pause_ms(write: Write, fault: Callable[[], None]) -> float:
 
 
 def on_one_machine(options: Namespace) -> None:
-    cases: dict[str, list[Figures]] = {name: [] for name in FAULTS}
+    cases: dict[str, list[Figures]] = {name: [] for name in options.only}
     timeout = options.election_timeout
     flags = (f"--election-timeout={timeout}", f"--heartbeat-interval={timeout // 10}")
     timed = [replace(server, flags=server.flags + flags) for server in servers(options)]
     with scratch() as directory:
         setup = Setup(directory, options.port, tls=True, is_mutual=True)
-        for _, name in itertools.product(range(options.runs), FAULTS):
+        for _, name in itertools.product(range(options.runs), options.only):
             progress(name)
             (victim, number), figures = FAULTS[name], Figures()
             for server in timed:
@@ -160,6 +160,9 @@ def configure(parser: ArgumentParser) -> None:
     add_common(parser, runs=5)
     add_engines(parser, UPSTREAM)
     add_port(parser)
+    names = list(FAULTS)
+    what = "on one machine, any of: " + "; ".join(names)
+    parser.add_argument("--only", nargs="+", choices=names, default=names, metavar="X", help=what)
     add = parser.add_mutually_exclusive_group().add_argument
     add("--kubernetes", action="store_true", help="use kubectl's current cluster")
     add("--election-timeout", type=int, default=1000, metavar="MS",
