@@ -45,7 +45,7 @@ def declare_clusters(lab: Lab) -> None:
     )
     permissions = [{"prefix": "/shop/", "access": "ReadWrite"}]
     lab.declare("shop", "EtcdUser", cluster="secure", permissions=permissions, softLimit="1Mi")
-    lab.declare("frozen")
+    lab.declare("frozen", tls={"mode": "Disabled"})
     lab.declare("full", replicas=1, storage={"quota": "16Mi"})
     lab.declare("unsaved", replicas=1, backup=backup("broken"))
     lab.declare("lost", replicas=1, tls={"mode": "Auto"})
