@@ -42,7 +42,7 @@ import Testing
             "ClusterUser", "FileEvents", "LocalRuntime", "MemberProgram", "ProcessScanner",
             "TemporaryMember", "ToolRunner",
         ],
-        "Storage": ["LogWriter", "SystemThread"],
+        "Storage": ["DiskFile+Syncing", "LogWriter", "SystemThread"],
     ]
 
     /// Files that a simulator may run, with the uses that cannot change a seed's course.

@@ -1,5 +1,5 @@
 package import DiskIO
-import Glibc
+import Dispatch
 
 extension DiskFile {
     /// Runs `write` while another thread syncs the file again and again. What `write` wrote last
@@ -11,18 +11,17 @@ extension DiskFile {
         orThrow failure: @escaping @Sendable (DiskError) -> Failure,
         during write: () throws(Failure) -> Value
     ) throws(Failure) -> Value {
-        let isWritten = Monitor(false)
+        let written = DispatchSemaphore(value: 0)
         let sync: @Sendable () -> Result<Void, Failure> = {
             Result { () throws(DiskError) in
                 repeat {
                     try self.sync()
-                    usleep(20_000)
-                } while !isWritten.withLock({ $0 })
+                } while written.wait(timeout: DispatchTime.now() + 0.02) == .timedOut
             }
             .mapError(failure)
         }
         let (_, value) = try inParallel(sync) { () throws(Failure) in
-            defer { isWritten.withLock { $0 = true } }
+            defer { written.signal() }
             return try write()
         }
         return value
