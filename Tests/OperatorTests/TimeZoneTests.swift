@@ -72,7 +72,7 @@ import Testing
         let schedule = try Schedule(parsing: "CRON_TZ=\(zone) 0 3 * * *")
         let offset: Int64 = schedule.offsets()(1_767_225_600)
         #expect(offset == 0)
-        #expect(timeZoneProblem(zone) != nil)
+        #expect(timeZoneProblem(zone)?.contains("use an IANA name") == true)
     }
 
     @Test func `a legacy time zone name without a file is looked up in tzdata.zi`() throws {

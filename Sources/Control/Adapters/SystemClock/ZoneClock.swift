@@ -23,7 +23,10 @@ package func clock(in zone: String, directory: String? = nil) -> ((Int64) -> Int
 package func timeZoneProblem(_ name: String) -> String? {
     guard clock(in: name) == nil else { return nil }
     let problem = "time zone \(name) is not in \(zoneDirectory())"
-    if let near = Suggestion.nearest(to: name, among: ZoneNames.all(in: zoneDirectory())) {
+    // Short names such as PST and EST differ by one letter, and by hours.
+    if name.contains("/"),
+        let near = Suggestion.nearest(to: name, among: ZoneNames.all(in: zoneDirectory()))
+    {
         return "\(problem); did you mean \"\(near)\"?"
     }
     return "\(problem); use an IANA name such as Europe/Paris, or install or update tzdata"
