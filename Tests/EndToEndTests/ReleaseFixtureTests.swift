@@ -326,6 +326,7 @@ extension EndToEndTests {
                 #expect(try fixture.record("restored")["incarnation"] as? Int == 2)
                 try await fixture.run("rollout", "restart", "restored")
                 try await fixture.awaitRestored("restored", incarnation: 3)
+                try await fixture.run("rollout", "status", "restored")
                 #expect(try await fixture.keys(of: "restored") == "greeting\nhello\n")
             }
         }
