@@ -106,7 +106,14 @@ class Site(Operator):
         if spec != json.loads(text)["spec"]:
             self.declare({CLUSTER: spec})
 
+    def has_ready_users(self) -> bool:
+        users = json.loads(self.run("get", "etcdusers", "--output", "json"))["items"]
+        conditions = [each for user in users for each in user["status"].get("conditions", [])]
+        ready = [each for each in conditions if (each["type"], each["status"]) == ("Ready", "True")]
+        return len(ready) == len(USERS)
+
     def log_in(self) -> None:
+        self.wait("the users are Ready", self.has_ready_users, 60)
         for user in USERS:
             files = self.directory / user
             self.run("credentials", CLUSTER, "--user", user, "--output-dir", files)
