@@ -76,7 +76,8 @@ struct ScenarioTenant {
             _ = try await client.range(request)
             return true
         } catch {
-            guard "\(error)".contains("permission denied") else { throw error }
+            let refusals = ["permission denied", "certificate revoked"]
+            guard refusals.contains(where: { "\(error)".contains($0) }) else { throw error }
             return false
         }
     }
