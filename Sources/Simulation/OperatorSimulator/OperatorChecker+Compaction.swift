@@ -32,10 +32,12 @@ extension OperatorChecker {
             report(Self.compaction, "the operator compacts a database that is far from its quota")
         }
         let (now, run) = (world.stage.now, world.run?.number)
-        if let last = lastCompaction, last.run == run, now - last.at < 60_000_000 {
+        if let last = lastCompaction, last.run == run, last.uid == record.uid,
+            now - last.at < 60_000_000
+        {
             report(Self.compaction, "the operator compacts twice within a minute")
         }
-        lastCompaction = (run, now)
+        lastCompaction = (run, record.uid, now)
         let oldest = max(world.compactRevisions[id] ?? 1, record.origin?.firstRevision ?? 1)
         let newest = seen.serving.compactMap(\.probe.revision).max() ?? 0
         if revision - oldest > newest - revision {

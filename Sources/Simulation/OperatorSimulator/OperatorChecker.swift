@@ -50,8 +50,8 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
     private var rotten: Set<UInt64> = []
     /// The IDs of the clusters whose recovery a user approved.
     var agreedRecoveries: Set<String> = []
-    /// When the history was last compacted, and by which operator process.
-    var lastCompaction: (run: Int?, at: Int)?
+    /// When a history was last compacted, of which cluster, and by which operator process.
+    var lastCompaction: (run: Int?, uid: String, at: Int)?
     /// The cluster ID of each entry in the trash, by its path.
     var trashOwners: [String: String] = [:]
     /// The WALs from before damage that left their databases intact, by data directory.
