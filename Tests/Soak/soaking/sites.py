@@ -155,8 +155,9 @@ class Site(Operator):
 
     def levels(self) -> Iterator[Level]:
         now = time.time()
+        role = "as a standby" if "standby" in self.status() else "serving"
         for pid, what in self.processes().items():
-            owner = f"{self.name} {what} (process {pid})"
+            owner = f"{self.name} {what} (process {pid}), {role}"
             # A process may exit at any time.
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
                 yield Level(now, owner, OPEN_FILES, len(os.listdir(f"/proc/{pid}/fd")))
@@ -167,7 +168,6 @@ class Site(Operator):
         for _, directories, names in os.walk(self.state):
             directories[:] = set(directories) - {"trash"}
             count += sum(not re.fullmatch(r"member\.log\.[1-4]", name) for name in names)
-        role = "as a standby" if "standby" in self.status() else "serving"
         yield Level(now, f"{self.name} state directory, {role}", FILES, count)
 
     def complaints(self) -> Iterator[str]:
