@@ -12,7 +12,8 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await LoadedCluster.with(kind, specInFolder: kind == .ours) { loaded in
             let names = LoadedCluster.names(0, 1, 2)
             let folder = URL(fileURLWithPath: loaded.cluster.spec).deletingLastPathComponent()
-            try FileManager.default.removeItem(at: folder)
+            // In one step: the operator could see a removal delete the file first.
+            try FileManager.default.moveItem(atPath: folder.path, toPath: folder.path + ".gone")
             try await loaded.told("OutOfReach", "whether a spec file declares this cluster")
             let before = loaded.cluster.members()
             try loaded.kill("quickstart-2")
