@@ -22,7 +22,8 @@ import Testing
             }
         }
         return try await client.executeThenClose { inbound, outbound in
-            try await outbound.write(ByteBuffer(string: requests))
+            // Even an empty write fails once the server has closed the connection.
+            if !requests.isEmpty { try await outbound.write(ByteBuffer(string: requests)) }
             var text = ""
             for try await part in inbound { text += String(buffer: part) }
             return text
