@@ -47,6 +47,12 @@ extension RunningMembers {
                 try await members[0].enableAuth()
                 // etcd 3.5.1 accepts only the tokens of releases like itself.
                 let first = members[isCurrent ? 0 : 1]
+                // Until etcd has sent it a request, etcd-member logs digests that etcd cannot use.
+                try await eventually("etcd accepts a new token") {
+                    let user = members[1].with(token: try await first.logIn("u").token)
+                    _ = try await members[1].logIn("u")
+                    return try await user.put("d") == "permission denied"
+                }
                 for (issuer, other) in [(first, members[1]), (members[1], members[0])] {
                     let user = other.with(token: try await issuer.logIn("u").token)
                     // Current etcd does not wait until it has applied the token's entry.
