@@ -147,30 +147,3 @@ private final class Transcript: Sendable {
         for _ in 0..<2 { _ = ended.wait(timeout: .now() + 5) }
     }
 }
-
-/// A condition that did not come true in time.
-package struct NotInTime: Error, CustomStringConvertible {
-    package let description: String
-}
-
-/// Polls `condition` every 20 ms until it holds, for state of other processes that no event
-/// announces. A slow condition, such as one that runs a process, is polled less often, so that it
-/// does not take CPU from the processes under test.
-package func eventually(
-    _ what: String,
-    within limit: Duration = .seconds(20),
-    _ condition: () async throws -> Bool
-) async throws {
-    let start = ContinuousClock.now
-    let deadline = start + limit
-    while true {
-        let began = ContinuousClock.now
-        if try await condition() { return }
-        guard ContinuousClock.now < deadline else {
-            throw NotInTime(description: "not within \(limit): \(what)")
-        }
-        let longest = min(max((.now - start) / 8, .milliseconds(200)), .milliseconds(600))
-        let pause = min((.now - began) * 8, longest)
-        try await Task.sleep(for: max(pause, .milliseconds(20)))
-    }
-}

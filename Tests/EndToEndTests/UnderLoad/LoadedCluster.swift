@@ -130,16 +130,22 @@ final class LoadedCluster {
         try await eventually("writes go on", within: .seconds(60)) { self.ledger.count >= least }
     }
 
-    func scale(to replicas: Int) throws { try write(try respec(replicas, nil, nil, nil)) }
-
-    func edit(_ fields: String, _ kind: Kind? = nil) throws {
-        try write(try respec(nil, fields, kind, nil))
+    /// This and the other edits return when the operator has taken them.
+    func scale(to replicas: Int) async throws {
+        try await cluster.edit(respec(replicas, nil, nil, nil))
     }
 
-    func move(to network: String) throws { try write(try respec(nil, nil, nil, network)) }
+    func edit(_ fields: String, _ kind: Kind? = nil) async throws {
+        try await cluster.edit(spec(with: fields, kind))
+    }
 
-    private func write(_ spec: String) throws {
-        try Data(spec.utf8).write(to: URL(fileURLWithPath: cluster.spec))
+    func move(to network: String) async throws {
+        try await cluster.edit(respec(nil, nil, nil, network))
+    }
+
+    /// The text that `edit` writes, for an edit that is rejected or made without an operator.
+    func spec(with fields: String, _ kind: Kind? = nil) throws -> String {
+        try respec(nil, fields, kind, nil)
     }
 
     func status() throws -> [String: Any] { try cluster.status() }
