@@ -129,7 +129,9 @@ extension EndToEndTests {
             )
             #expect(drill.contains(" restored in "))
 
-            _ = try await cluster.run("restore", "quickstart", "--time", time.ISO8601Format())
+            try await cluster.accepting {
+                try await cluster.run("restore", "quickstart", "--time", time.ISO8601Format())
+            }
             try await eventually("the restore is done", within: .seconds(60)) {
                 let restore = try cluster.status()["restore"] as? [String: Any]
                 return restore?["phase"] as? String == "Done"

@@ -102,8 +102,11 @@ extension EndToEndTests {
             }
             #expect(fileNames(in: members).filter { !$0.hasPrefix(".") }.sorted() == names)
 
-            try files.removeItem(atPath: own)
+            // Between the two steps, a running operator would find the member's data lost.
+            cluster.controller.signal(SIGSTOP)
+            try files.moveItem(atPath: own, toPath: "\(cluster.folder.path)/foreign")
             try files.moveItem(atPath: "\(cluster.folder.path)/aside", toPath: own)
+            cluster.controller.signal(SIGCONT)
             try await eventually("what was put back runs") { cluster.members().count == 3 }
             await cluster.stop()
         }
@@ -149,7 +152,7 @@ extension EndToEndTests {
         @Test func `an invalid or deleted spec leaves the running members alone`() async throws {
             let cluster = try await RunningCluster.start()
             let before = cluster.members()
-            try write("kind: [broken", to: cluster.spec)
+            try cluster.saveSpec("kind: [broken")
             try await eventually("the mistake is shown") {
                 let said = cluster.controller.output + cluster.controller.errors
                 return said.contains("cluster.yaml:")

@@ -89,10 +89,9 @@ extension EndToEndTests {
             try await eventually("a full backup is taken", within: .seconds(60)) {
                 try await cluster.operatorCommand("backup", "create", "quickstart").status == 0
             }
-            var revision: Int64 = 0
-            try await eventually("an open connection still writes") {
-                revision = (try? await writer.put(put))?.header.revision ?? 0
-                return revision > 0
+            let revision = try await firstAnswer("an open connection writes", within: .seconds(20))
+            {
+                try await writer.put(put).header.revision
             }
             try await eventually("the delta log has the write", within: .seconds(60)) {
                 let backup = try cluster.status()["backup"] as? [String: Any]

@@ -46,8 +46,10 @@ extension EndToEndTests {
                 let got = try? await cluster.etcdctl(["get", "late", "--print-value-only"])
                 return got?.output == "5\n"
             }
-            let trashed = try #require(fileNames(in: members + "/trash").first)
-            let kept = try readFile("\(members)/trash/\(trashed)/\(segment)")
+            let kept = try await firstAnswer("the damaged WAL is in the trash") {
+                let trashed = fileNames(in: members + "/trash").first ?? ""
+                return try readFile("\(members)/trash/\(trashed)/\(segment)")
+            }
             #expect(kept.ranges(of: Array("XXXXd".utf8)) == [offset])
             await cluster.stop()
         }

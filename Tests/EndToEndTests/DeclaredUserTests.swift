@@ -65,12 +65,16 @@ extension EndToEndTests {
                 let outdated = try shop.login()
                 try await shop.declare("rotatePassword: again", prefix: "/store/")
                 try FileManager.default.removeItem(atPath: mail.manifest)
-                try await eventually("mail is deleted") {
-                    try await !mail.succeeds("get", "/mail/a")
+                // Its certificate is revoked first, so a refusal does not show the deletion.
+                try await eventually("mail is deleted", within: .seconds(60)) {
+                    try await cluster.succeed("journal", "quickstart").contains("delete user mail")
                 }
+                #expect(try await !mail.succeeds("get", "/mail/a"))
                 #expect(try await cluster.asRoot("get", "/mail/a") == "/mail/a\nnew\n")
 
-                try await cluster.succeed("restore", "quickstart", "--to", String(backup))
+                try await cluster.accepting {
+                    try await cluster.succeed("restore", "quickstart", "--to", String(backup))
+                }
                 try await eventually("the restored cluster serves", within: .seconds(60)) {
                     guard try cluster.status()["incarnation"] as? Int == 2 else { return false }
                     return (try? await cluster.asRoot("get", "/")) != nil
@@ -181,14 +185,15 @@ extension EndToEndTests {
             let cluster = try await RunningCluster.start(
                 spec: try LoadedCluster.spec(.ours, 1, network, "")
             )
+            var random = Seed.batch(1)[0].generator()
             var live: [String: Int] = [:]
             var expected: [String: [String: Int]] = [:]
             for _ in 0..<150 {
-                let prefix = "/\(Int.random(in: 1...3))/\(Int.random(in: 1...2))/"
-                let key = prefix + ["a", "b", "c/d"].randomElement()!
-                let value = String(repeating: "x", count: .random(in: 1...300))
+                let prefix = "/\(random.within(1...3))/\(random.within(1...2))/"
+                let key = prefix + random.pick(["a", "b", "c/d"])
+                let value = String(repeating: "x", count: random.within(1...300))
                 let replaced = live.removeValue(forKey: key)
-                let deletes = replaced != nil && .random()
+                let deletes = replaced != nil && random.chance(0.5)
                 _ = try await cluster.etcdctl(deletes ? ["del", key] : ["put", key, value])
                 if !deletes { live[key] = key.count + value.count }
                 var totals = expected[prefix] ?? [:]
@@ -230,7 +235,8 @@ private struct Tenant {
     var manifest: String { "\(cluster.folder.path)/specs/\(name).yaml" }
     private var files: String { "\(cluster.folder.path)/\(directory)" }
 
-    /// Waits until the user is Ready with these fields, and saves its credentials.
+    /// Waits until the operator has read these fields. With `isReady`, it also waits until the user
+    /// is Ready, and saves its credentials.
     func declare(_ fields: String = "", prefix: String? = nil, isReady: Bool = true) async throws {
         let prefix = prefix ?? "/\(name)/"
         let text = """
@@ -243,12 +249,13 @@ private struct Tenant {
               \(fields)
             """
         try Data(text.utf8).write(to: URL(fileURLWithPath: manifest), options: .atomic)
-        guard isReady else { return }
-        try await eventually("\(name) is ready", within: .seconds(60)) {
-            let yaml = try await cluster.operatorCommand("get", "eu", name, "-o=yaml").output
-            let field = fields.prefix { $0 != ":" } + ":"
-            return yaml.contains("reason: AsSpecified") && yaml.contains(field)
+        let field = String(fields.prefix { $0 != ":" }) + ":"
+        try await eventually("\(name) is as declared") {
+            try await cluster.operatorCommand("get", "eu", name, "-o=yaml").output
+        } until: { yaml in
+            yaml.contains(field) && (!isReady || yaml.contains("reason: AsSpecified"))
         }
+        guard isReady else { return }
         try await cluster.succeed(
             "credentials",
             "quickstart",

@@ -32,10 +32,7 @@ extension EndToEndTests {
             try await cluster.asRoot("put", "key", "value")
             let before = cluster.members()
             // The other field makes a new generation, which shows that the edit was read.
-            try cluster.redeclare(text.replacing(tls, with: "healing: { replaceAfter: 6m }"))
-            try await eventually("the operator has read the edit", within: .seconds(60)) {
-                try cluster.status()["observedGeneration"] as? Int == 2
-            }
+            try await cluster.edit(replacing: tls, with: "healing: { replaceAfter: 6m }")
             try await cluster.succeed("rollout", "status", "quickstart")
             try await cluster.expectClosed()
             #expect(cluster.members() == before)
@@ -62,7 +59,7 @@ extension EndToEndTests {
                 let standby = try cluster.status()["standby"] as? [String: Any]
                 return standby?["revision"] as? Int == 2
             }
-            try cluster.redeclare(text.replacing("promote: false", with: "promote: true"))
+            try await cluster.edit(replacing: "promote: false", with: "promote: true")
             try await cluster.waitUntilServing()
             #expect(try await cluster.etcdctl("get", "key") == "key\nvalue\n")
             await cluster.stop()
@@ -96,10 +93,6 @@ extension EndToEndTests {
 }
 
 extension RunningCluster {
-    fileprivate func redeclare(_ text: String) throws {
-        try Data(text.utf8).write(to: URL(fileURLWithPath: spec), options: .atomic)
-    }
-
     /// Expects that `key` can be read with a certificate, and that no port answers without one.
     fileprivate func expectClosed() async throws {
         let value = try await asRoot("get", "key")

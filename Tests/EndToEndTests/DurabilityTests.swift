@@ -90,11 +90,9 @@ extension EndToEndTests {
                 $0.key = Data([0])
                 $0.rangeEnd = Data([0])
             }
-            var answer = RangeResponse()
-            try await eventually("the cluster answers after round \(round)", within: .seconds(30)) {
-                guard let got = try? await client.range(everything) else { return false }
-                answer = got
-                return true
+            let answer = try await firstAnswer("a read after round \(round)", within: .seconds(30))
+            {
+                try await client.range(everything)
             }
             await client.close()
             var found: [String: (value: String, revision: Int64)] = [:]

@@ -131,8 +131,8 @@ extension EndToEndTests {
             #expect(after.map(\.name) == before.map(\.name))
             #expect(Set(after.map(\.pid)).isDisjoint(with: before.map(\.pid)))
 
-            try Data("\(spec)\n  settings: { extraArgs: { nonsense: '1' } }\n".utf8)
-                .write(to: URL(fileURLWithPath: cluster.spec))
+            // `rollout status` must itself wait until the operator has read the edit.
+            try cluster.saveSpec("\(spec)\n  settings: { extraArgs: { nonsense: '1' } }\n")
             let halted = try await cluster.operatorCommand("rollout", "status", "quickstart")
             #expect(halted.status == 1)
             #expect(halted.errors.contains("flag provided but not defined"), "\(halted.errors)")
@@ -378,7 +378,7 @@ extension EndToEndTests {
             // Stop the operator, which would otherwise report the error itself.
             cluster.controller.signal(SIGINT)
             try await cluster.controller.waitForExit()
-            try Data("kind: [broken".utf8).write(to: URL(fileURLWithPath: cluster.spec))
+            try cluster.saveSpec("kind: [broken")
             let outcome = try await cluster.operatorCommand(
                 "rollout",
                 "status",

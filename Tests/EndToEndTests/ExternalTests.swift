@@ -237,8 +237,7 @@ extension EndToEndTests {
                 ($0["message"] as? String)?.contains("name it in spec.standby.timeline") == true
                     && $0["revision"] as? Int == 5
             }
-            let chosen = following.replacing("outside,", with: "outside, timeline: \(timeline),")
-            try chosen.write(toFile: standby.spec, atomically: true, encoding: .utf8)
+            try await standby.edit(replacing: "outside,", with: "outside, timeline: \(timeline),")
             try await standby.awaitStandby("it follows the new timeline") {
                 $0["timeline"] as? String == timeline && $0["revision"] as? Int == 2
             }

@@ -93,10 +93,9 @@ extension EndToEndTests {
                 )
                 return log.output.contains("delete") && log.errors.contains("saved up to 2")
             }
-            let spec = String(decoding: try readFile(cluster.spec), as: UTF8.self)
+            let spec = try cluster.specText
             func restore(_ id: String, _ source: String) async throws -> String {
-                let edited = "\(spec)\n  restore: {id: \(id), \(source)}\n"
-                try Data(edited.utf8).write(to: URL(fileURLWithPath: cluster.spec))
+                try await cluster.edit("\(spec)\n  restore: {id: \(id), \(source)}\n")
                 var status: [String: Any] = [:]
                 try await eventually("restore \(id) is done", within: .seconds(60)) {
                     status = try cluster.status()["restore"] as? [String: Any] ?? [:]
@@ -121,8 +120,7 @@ extension EndToEndTests {
             )
             let missing = "{ file: { path: \(store.path)/not/mounted } }"
             let fields = "backup: { schedule: '@hourly', store: \(missing) }"
-            try Data(try LoadedCluster.spec(.ours, 1, network, fields).utf8)
-                .write(to: URL(fileURLWithPath: cluster.spec))
+            try await cluster.edit(LoadedCluster.spec(.ours, 1, network, fields))
             try await eventually("the last column says so", within: .seconds(60)) {
                 try await cluster.succeed("get").hasSuffix(" BackupFailing\n")
             }
@@ -145,7 +143,7 @@ extension EndToEndTests {
             let cluster = try await RunningCluster.start(spec: try spec(), inFolder: true)
             let second = try spec().replacingOccurrences(of: "quickstart", with: "second")
             let file = URL(fileURLWithPath: "\(cluster.folder.path)/specs/second.yaml")
-            try Data(second.utf8).write(to: file)
+            try Data(second.utf8).write(to: file, options: .atomic)
             try await cluster.succeed("rollout", "status", "second")
             try await cluster.succeed("down", "second")
             await cluster.stop()
@@ -176,8 +174,7 @@ extension EndToEndTests {
             let network = "{ basePort: \(RunningCluster.nextPort()) }"
             let spec = try LoadedCluster.spec(.ours, 1, network, "")
             let cluster = try await RunningCluster.start(spec: spec)
-            try Data("\(spec)\nkind: EtcdCluster\n".utf8)
-                .write(to: URL(fileURLWithPath: cluster.spec))
+            try cluster.saveSpec("\(spec)\nkind: EtcdCluster\n")
             let rollout = try await cluster.operatorCommand("rollout", "status", "quickstart")
             let printed = rollout.output + rollout.errors
             #expect(rollout.status == 1)
@@ -263,8 +260,7 @@ extension EndToEndTests {
             let healthy = try await run("describe").output
             #expect(healthy.contains("MESSAGE\n  Ready "), "\(healthy)")
             #expect(healthy.contains("replicas: 1") && !healthy.contains("snapshotCount"))
-            let spec = String(decoding: try readFile(cluster.spec), as: UTF8.self)
-            try Data("\(spec)\n  nonsense: 1\n".utf8).write(to: URL(fileURLWithPath: cluster.spec))
+            try cluster.saveSpec(cluster.specText + "\n  nonsense: 1\n")
             try await eventually("the problem follows the name") {
                 let lines = try await run("describe").output.split(separator: "\n")
                 return lines.dropFirst(2).first?.hasPrefix("Attention:    SpecRejected") == true

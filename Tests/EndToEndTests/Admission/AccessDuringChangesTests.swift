@@ -38,14 +38,18 @@ extension EndToEndTests {
                 // The fourth port is for a member that joins before another has left.
                 for slot in 0..<4 { group.addTask { try await clients.call(port + 2 * slot) } }
                 defer { clients.stop() }
-                try await cluster.succeed("scale", "quickstart", "--replicas=3")
+                try await cluster.accepting {
+                    try await cluster.succeed("scale", "quickstart", "--replicas=3")
+                }
                 try await awaitReady(cluster, clients) { $0.contains("quickstart-2") }
                 try await cluster.succeed("replace", "quickstart-0")
                 try await awaitReady(cluster, clients) { $0.contains("quickstart-3") }
                 // A call may have taken effect although it failed.
                 #expect(try await cluster.asRoot("get", "/secret", "--rev=2") == "/secret\nvalue\n")
                 try await cluster.asRoot("put", "/secret", "changed")
-                try await cluster.succeed("restore", "quickstart", "--to", backup)
+                try await cluster.accepting {
+                    try await cluster.succeed("restore", "quickstart", "--to", backup)
+                }
                 try await awaitReady(cluster, clients) { !$0.contains("quickstart-3") }
                 #expect(try await cluster.asRoot("get", "/secret") == "/secret\nvalue\n")
                 clients.stop()
