@@ -4,7 +4,6 @@ import http.client
 import json
 import ssl
 import subprocess
-import time
 import urllib.error
 import urllib.request
 from abc import ABC, abstractmethod
@@ -14,6 +13,7 @@ from typing import Any, TypeVar
 
 from benchmarking import Failed, Json, progress
 from benchmarking.commands import ENVIRONMENT, Command, daemon, run
+from benchmarking.waiting import wait
 
 from . import SETUP_TIMEOUT, TIMEOUT
 
@@ -21,14 +21,21 @@ T = TypeVar("T")
 
 
 def retry(attempt: Callable[[], T], limit: float = TIMEOUT) -> T:
-    deadline = time.monotonic() + limit
-    while True:
+    results: list[T] = []
+    errors: list[Failed] = []
+
+    def succeeds() -> bool:
         try:
-            return attempt()
+            results.append(attempt())
         except Failed as error:
-            if time.monotonic() > deadline:
-                raise type(error)(f"after {limit:g} s: {error}") from error
-        time.sleep(1)
+            errors.append(error)
+        return bool(results)
+
+    try:
+        wait("an attempt succeeds", succeeds, limit, step=1)
+    except Failed:
+        raise type(errors[-1])(f"after {limit:g} s: {errors[-1]}") from errors[-1]
+    return results[0]
 
 
 def expect(holds: object, otherwise: str) -> None:

@@ -12,6 +12,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+import benchmarking
+from benchmarking.waiting import wait
+
 from monitoring import SOURCE, CommandFailed, documents, run
 
 
@@ -22,10 +25,17 @@ class Failed(Exception):
 def eventually(what: str, missing: Callable[[], object], seconds: int = 60) -> None:
     """Waits until `missing` returns nothing. On a timeout, the error shows its last result."""
     start = time.monotonic()
-    while problem := missing():
-        if time.monotonic() - start > seconds:
-            raise Failed(f"expected within {seconds} s: {what}; found {problem}")
-        time.sleep(2)
+    problem: object = None
+
+    def holds() -> bool:
+        nonlocal problem
+        problem = missing()
+        return not problem
+
+    try:
+        wait(what, holds, seconds, step=2)
+    except benchmarking.Failed:
+        raise Failed(f"expected within {seconds} s: {what}; found {problem}") from None
     print(f"ok: {what} ({time.monotonic() - start:.0f} s)")
 
 

@@ -2,6 +2,9 @@
 # with etcd-operator, etcd-member and etcdctl on PATH.
 # shellcheck shell=sh
 
+# shellcheck source=Tests/System/waiting.sh
+. "${0%/*}/../waiting.sh"
+
 # How many seconds one wait may take.
 patience=${PATIENCE:-120}
 work=$(mktemp -d)
@@ -24,14 +27,7 @@ expect() { # WHAT EXPECTED COMMAND...
     [ "$actual" = "$expected" ] || die "$what: expected '$expected', got '$actual'"
 }
 
-eventually() { # WHAT COMMAND...
-    what=$1 deadline=$(($(date +%s) + patience))
-    shift
-    until "$@" >"$work/last" 2>&1; do
-        [ "$(date +%s)" -le "$deadline" ] || die "timed out until $what: $(cat "$work/last")"
-        sleep 1
-    done
-}
+await() { eventually "$patience" "$@" || die "gave up waiting until $1"; } # WHAT COMMAND...
 
 declare_cluster() { # NAME, with the spec's fields on standard input
     {
@@ -43,7 +39,7 @@ declare_cluster() { # NAME, with the spec's fields on standard input
 }
 
 await_ready() { # CLUSTER
-    eventually "$1 is Ready" etcd-operator wait --for=condition=Ready "ec/$1" --timeout 5s
+    await "$1 is Ready" etcd-operator wait --for=condition=Ready "ec/$1" --timeout 5s
 }
 
 etcdctl_on() { # CLUSTER ARGUMENT...

@@ -1,8 +1,9 @@
 """Commands, as a user types them in the current directory."""
 
 import subprocess
-import time
 from collections.abc import Callable
+
+import benchmarking.waiting
 
 
 class Failed(Exception):
@@ -28,8 +29,7 @@ def run(command: str) -> str:
 
 
 def wait(what: str, holds: Callable[[], object], seconds: int = 180) -> None:
-    deadline = time.monotonic() + seconds
-    while not holds():
-        if time.monotonic() > deadline:
-            raise Failed(f"timed out waiting until {what}")
-        time.sleep(0.5)
+    try:
+        benchmarking.waiting.wait(what, holds, seconds, step=0.5)
+    except benchmarking.Failed:
+        raise Failed(f"timed out waiting until {what}") from None

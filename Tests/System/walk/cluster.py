@@ -2,9 +2,11 @@
 
 import re
 import subprocess
-import time
 
-from . import Failed, Json, log, now
+import benchmarking
+from benchmarking.waiting import wait
+
+from . import Failed, Json, log
 from .edits import first_spec
 from .lab import Lab, Refused
 from .spec import ACCOUNTS, CONFIG_MAPS, MEMORY_QUOTA, STORE, Spec
@@ -37,15 +39,19 @@ class Cluster:
             self.create("configmaps", name)
         claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
         self.create("persistentvolumeclaims", STORE, spec=claim)
-        # The API server refuses Pods until both are there.
-        deadline = now() + 60
-        while not (
-            "default" in self.items("serviceaccounts")
-            and self.items("resourcequotas")["memory"]["status"].get("used")
-        ):
-            if now() > deadline:
-                raise Failed(f"{self.namespace} lacks its ServiceAccount or its quota's status")
-            time.sleep(0.5)
+
+        def admits_pods() -> object:
+            """The API server refuses Pods until both are there."""
+            return (
+                "default" in self.items("serviceaccounts")
+                and self.items("resourcequotas")["memory"]["status"].get("used")
+            )
+
+        problem = f"{self.namespace} lacks its ServiceAccount or its quota's status"
+        try:
+            wait(problem, admits_pods, 60, step=0.5)
+        except benchmarking.Failed:
+            raise Failed(problem) from None
 
     def create(self, kind: str, name: str, **fields: Json) -> None:
         body = {"metadata": {"name": name}, **fields}
