@@ -176,7 +176,8 @@ import Testing
         try await eventually("all have timed out") {
             Set(raw.frames.filter { $0.type == 1 }.map(\.stream)).count >= 100
         }
-        #expect(try await server.waitingBytes() == 0)
+        // That count includes the first call's headers, so the last request may still be queued.
+        try await eventually("no request is queued") { try await server.waitingBytes() == 0 }
         #expect(server.notes.seen.calls == 1)
         await raw.close()
         try await expectAlive(server)

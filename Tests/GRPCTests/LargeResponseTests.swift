@@ -85,7 +85,7 @@ import Testing
         #expect(raw.goawayText == nil)
         budget.isWanted = true
         try await eventually("it is closed") { raw.goawayText == "unread_responses" }
-        #expect(budget.hasRoom)
+        try await eventually("the budget is free") { budget.hasRoom }
         await raw.close()
         await server.stop()
     }

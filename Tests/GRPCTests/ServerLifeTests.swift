@@ -95,7 +95,9 @@ import Testing
         try await eventually("the call has begun") { server.notes.seen.calls == 1 }
         try await server.shutdownGracefully()
         try await eventually("the call is given up") { server.notes.seen.cancelled == 1 }
-        #expect(silent.frames.filter { $0.type == 7 }.count == 2)
+        let goaways = { silent.frames.filter { $0.type == 7 }.count }
+        try await eventually("both GOAWAY frames arrive") { goaways() >= 2 }
+        #expect(goaways() == 2)
         await silent.close()
         await server.stop()
     }

@@ -100,6 +100,7 @@ import Testing
                     server.notes.note { $0.sent += 1 }
                 }
             }
+            try await eventually("the first message arrives") { server.notes.seen.received > 0 }
             var before = -1
             try await eventually("the client waits") {
                 defer { before = server.notes.seen.sent }

@@ -11,6 +11,7 @@ import ProcessesAndFiles
 import StorageDoubles
 import Synchronization
 import TLS
+import TestKit
 import Testing
 
 /// Jobs that fail once `mayEnd` is open.
@@ -293,9 +294,9 @@ private final class HeldWork: BackupWork {
         var report = try observe(record())
         #expect(report.running == [first])
         work.mayEnd.open()
-        while report.results.isEmpty {
-            try await Task.sleep(for: .milliseconds(5))
+        try await eventually("the job ends") {
             report = try observe(record())
+            return !report.results.isEmpty
         }
         #expect(report.results.first?.failure?.code == .store)
         #expect(report.running.isEmpty)
@@ -308,7 +309,7 @@ private final class HeldWork: BackupWork {
         work.mayEnd.open()
         try observe(record())
         try await send(.startJob(job: .checkStore), 1)
-        while try observe(record()).results.isEmpty { try await Task.sleep(for: .milliseconds(5)) }
+        try await eventually("the job ends") { try !observe(record()).results.isEmpty }
         #expect(try observe(record()).results[0].failure == error)
     }
 

@@ -1,6 +1,7 @@
 import ClusterModel
 import Controller
 import Synchronization
+import TestKit
 import Testing
 
 /// Each job runs until the test lets it fail.
@@ -10,8 +11,8 @@ private final class HeldJobs: BackupWork {
 
     func run(_ job: BackgroundJob) async throws(OperatorError) {
         let number = started.add(1, ordering: .relaxed).newValue
-        while failures.load(ordering: .relaxed) < number {
-            try? await Task.sleep(for: .milliseconds(5))
+        try? await eventually("job \(number) may fail", within: .seconds(60)) {
+            failures.load(ordering: .relaxed) >= number
         }
         throw OperatorError(.store, "no such bucket")
     }
@@ -36,9 +37,11 @@ private final class HeldJobs: BackupWork {
             )
         }
         func reconcile(untilJobs count: Int) async throws {
-            for _ in 0..<2000 where jobs.started.load(ordering: .relaxed) < count {
-                _ = await shop.worker.reconcile()
-                try await Task.sleep(for: .milliseconds(10))
+            try await eventually("job \(count) starts") {
+                if jobs.started.load(ordering: .relaxed) < count {
+                    _ = await shop.worker.reconcile()
+                }
+                return jobs.started.load(ordering: .relaxed) >= count
             }
             let started = jobs.started.load(ordering: .relaxed)
             #expect(started == count)

@@ -9,6 +9,7 @@ import NIOPosix
 import ProcessesAndFiles
 import StorageDoubles
 import Synchronization
+import TestKit
 import Testing
 
 /// A worker whose reconciles the test drives, with an in-memory disk and members.
@@ -113,7 +114,9 @@ final class Workshop: Sendable {
                         return (index, error)
                     }
                 }
-                while await worker.pendingCommands <= index { await Task.yield() }
+                try await eventually("the command is queued") {
+                    await worker.pendingCommands > index
+                }
             }
             for _ in 0..<passes { _ = await worker.reconcile() }
             var answers = [OperatorError?](repeating: nil, count: commands.count)
@@ -246,7 +249,7 @@ final class Workshop: Sendable {
         await pause.reached.wait()
         shop.declare(nil)
         let deletion = Task { try await worker.perform(.delete) }
-        while await worker.pendingCommands == 0 { await Task.yield() }
+        try await eventually("the command is queued") { await worker.pendingCommands > 0 }
         pause.ended.open()
         _ = await reconcile.value
         while await worker.pendingCommands > 0 {

@@ -74,6 +74,14 @@ final class Fleet: Sendable {
         try FileDisk().replace(specs + "/alpha.yaml", with: Array(text.utf8))
     }
 
+    /// Changes the spec of a cluster that an operator is running. Returns once the status describes
+    /// the new generation.
+    func edit(_ fields: String = "", replicas: Int) async throws {
+        let before = try cluster.record()?.accepted.metadata.generation ?? 0
+        try declare(fields, replicas: replicas)
+        try await waitFor("the operator accepts the edit") { $0.observedGeneration > before }
+    }
+
     func withdraw() throws {
         try FileDisk().remove(specs + "/alpha.yaml")
     }
@@ -139,6 +147,19 @@ final class Fleet: Sendable {
             environment: ["ETCDCTL_API": "3"]
         )
         return outcome.status == 0 ? outcome.output : "failed: \(outcome.errors)"
+    }
+
+    private struct FailedRead: Error {
+        let output: String
+    }
+
+    /// Reads a key while members may be restarting.
+    func firstValue(of key: String) async throws -> String {
+        try await firstAnswer("a member answers a read of \(key)") { () async throws -> String in
+            let output = try await etcdctl("get", key, "--print-value-only")
+            if output.hasPrefix("failed: ") { throw FailedRead(output: output) }
+            return output
+        }
     }
 
     /// The data directories that a process is using.

@@ -41,7 +41,7 @@ struct LocalOperatorTests {
             try await fleet.waitFor("all are back") { status in
                 status.isReady && !status.members.contains { left.contains($0.processID ?? 0) }
             }
-            #expect(try await fleet.etcdctl("get", "hello", "--print-value-only") == "world\n")
+            #expect(try await fleet.firstValue(of: "hello") == "world\n")
             try await takeDownAndUp(fleet)
         }
         // With no operator `down` does the work itself.
@@ -84,18 +84,18 @@ struct LocalOperatorTests {
             try await fleet.waitUntilReady()
             _ = try await fleet.etcdctl("put", "a", "1")
 
-            try fleet.declare(replicas: 0)
+            try await fleet.edit(replicas: 0)
             try await fleet.waitFor("it hibernates") { $0.phase == "Hibernated" }
             let changed = Fleet.quick + "\n  settings: { snapshotCount: 500 }"
-            try fleet.declare(changed, replicas: 1)
+            try await fleet.edit(changed, replicas: 1)
             try await fleet.waitFor("the member has the changed setting") { status in
                 status.isReady && status.members.map(\.name) == ["alpha-0"]
             }
-            #expect(try await fleet.etcdctl("get", "a", "--print-value-only") == "1\n")
-            try fleet.declare(Fleet.quick, replicas: 2)
+            #expect(try await fleet.firstValue(of: "a") == "1\n")
+            try await fleet.edit(Fleet.quick, replicas: 2)
             try await fleet.waitFor("there are two") { $0.isReady && $0.endpoints.count == 2 }
-            #expect(try await fleet.etcdctl("get", "a", "--print-value-only") == "1\n")
-            try fleet.declare(Fleet.quick, replicas: 1)
+            #expect(try await fleet.firstValue(of: "a") == "1\n")
+            try await fleet.edit(Fleet.quick, replicas: 1)
             try await fleet.waitFor("there is one again") {
                 $0.isReady && $0.members.count == 1 && $0.phase == "Running"
             }
@@ -103,11 +103,11 @@ struct LocalOperatorTests {
             try await fleet.waitFor("the mistake is told") {
                 $0.condition(.ready)?.reason == "SpecRejected"
             }
-            try fleet.declare("paused: true", replicas: 1)
+            try await fleet.edit("paused: true", replicas: 1)
             try await fleet.waitFor("it is paused") { $0.phase == "Paused" }
             #expect(try await fleet.etcdctl("get", "a", "--print-value-only") == "1\n")
 
-            try fleet.declare(replicas: 1)
+            try await fleet.edit(replicas: 1)
             try await fleet.waitFor("it runs again") { $0.phase == "Running" && $0.isReady }
             let refusal = await #expect(throws: OperatorError.self) {
                 try await ControlClient(fleet.state).delete(Fleet.name)

@@ -313,8 +313,10 @@ import Testing
     @Test func `a member that ignores SIGTERM is killed after the grace period`() async throws {
         let stage = try Stage()
         let runtime = try stage.runtime()
-        _ = try stage.start("trap '' TERM; " + stage.waiting, with: runtime)
-        try await Task.sleep(for: .milliseconds(100))
+        _ = try stage.start("trap '' TERM; echo ready; " + stage.waiting, with: runtime)
+        try await eventually("it ignores SIGTERM") {
+            try readFile(stage.root + "/log/member.log").starts(with: "ready".utf8)
+        }
         try await runtime.stopAll([stage.data], patience: .milliseconds(200))
         #expect(runtime.process(using: stage.data) == .none)
         #expect(runtime.takeEnded(stage.data).map(\.status) == [.signal(SIGKILL)])

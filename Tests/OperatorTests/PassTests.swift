@@ -7,6 +7,7 @@ import MachineOperator
 import ProcessesAndFiles
 import StorageDoubles
 import Synchronization
+import TestKit
 import Testing
 
 /// A worker's reconciles of a responsive cluster, from observation to steps, status and events.
@@ -454,7 +455,7 @@ import Testing
 
         let worker = stage.worker
         async let down: Void = worker.perform(.down)
-        while await worker.pendingCommands == 0 { await Task.yield() }
+        try await eventually("the command is queued") { await worker.pendingCommands > 0 }
         await stage.pass(3, finishing: false)
         try await down
         #expect(stage.processes.running.isEmpty)

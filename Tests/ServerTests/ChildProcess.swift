@@ -1,6 +1,7 @@
 import DiskIO
 import Glibc
 import StorageDoubles
+import TestKit
 
 /// A process that a test starts, and that does not outlive the test.
 final class ChildProcess {
@@ -97,12 +98,13 @@ final class ChildProcess {
     }
 
     /// Waits until the output contains this text. Returns false on a timeout.
-    func waits(for text: String, seconds: Double = 10) async throws -> Bool {
-        for _ in 0..<Int(seconds * 100) {
-            if output.contains(text) { return true }
-            try await Task.sleep(for: .milliseconds(10))
+    func waits(for text: String, seconds: Double = 20) async throws -> Bool {
+        do {
+            try await eventually(text, within: .seconds(seconds)) { output.contains(text) }
+            return true
+        } catch is NotInTime {
+            return false
         }
-        return false
     }
 }
 

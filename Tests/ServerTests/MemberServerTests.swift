@@ -4,6 +4,7 @@ import FoundationEssentials
 import GRPC
 import NIOCore
 import Server
+import TestKit
 import Testing
 
 extension RunningMembers {
@@ -75,8 +76,11 @@ extension RunningMembers {
                 let leader = try await cluster.leader()
                 let before = try await cluster.member(leader).leadership()
                 await cluster.stop(leader)
-                // The others had their new leader before the old one exited.
-                let other = try await cluster.member((leader + 1) % 3).leadership()
+                // The successor leads before the old leader exits. The third member may lag.
+                let first = try await cluster.member((leader + 1) % 3).leadership()
+                let second = try await cluster.member((leader + 2) % 3).leadership()
+                let firstKnows = first.leader.rawValue != 0 && first.leader != before.leader
+                let other = firstKnows ? first : second
                 #expect(other.leader.rawValue != 0 && other.leader != before.leader)
                 #expect(other.term == before.term + 1)
             }
@@ -244,9 +248,9 @@ extension RunningMembers {
                 _ = try await cluster.leader()
                 let port = await cluster.clientPort(0)
                 var body = ""
-                for _ in 0..<100 where !body.contains("3.5.0") {
+                try await eventually("the cluster version is decided") {
                     body = try await PlainHTTP.get("/version", port: port).body
-                    try await Task.sleep(for: .milliseconds(50))
+                    return body.contains("3.5.0")
                 }
                 #expect(body.hasPrefix(#"{"etcdserver":"3.5."#))
                 #expect(body.hasSuffix(#""etcdcluster":"3.5.0"}"#))

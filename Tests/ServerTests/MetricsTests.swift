@@ -147,8 +147,9 @@ extension RunningMembers {
             await client.close()
             let canceled = ["grpc_method": "Watch", "grpc_code": "Canceled"]
             try await cluster.expect("grpc_server_handled_total", canceled, reaches: 1, on: 0)
-            let closed = try await cluster.scrape(0)
-            #expect(closed.sum("etcd_debugging_mvcc_watcher_total") == 0)
+            try await eventually("the watcher is removed") {
+                try await cluster.scrape(0).sum("etcd_debugging_mvcc_watcher_total") == 0
+            }
         }
 
         private func checkReplica(_ cluster: Cluster, _ index: Int) async throws {

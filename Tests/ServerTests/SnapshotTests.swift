@@ -44,8 +44,10 @@ extension RunningMembers {
                     (try? await first.memberPromote(learner)) != nil
                 }
                 try await machines.waitForEqualHash()
-                let sender = try await Scrape(port: machines.clientPort(0))
-                #expect(sender.sum("etcd_network_snapshot_send_success") >= 1)
+                try await eventually("the leader counts the snapshot as sent") {
+                    let sender = try await Scrape(port: machines.clientPort(0))
+                    return sender.sum("etcd_network_snapshot_send_success") >= 1
+                }
                 let receiver = try await Scrape(port: machines.clientPort(1))
                 // The first snapshot already lists the new member, which would refuse any other.
                 #expect(receiver.sum("etcd_network_snapshot_receive_success") == 1)
@@ -159,31 +161,32 @@ final class Machines {
 
     /// Waits until all members have the same applied index, which is all that a learner reports.
     func waitForEqualIndex() async throws {
-        for _ in 0..<400 {
-            var indexes: Set<UInt64> = []
-            for index in servers.indices {
-                let status = try? await client(index).status(timeout: .seconds(1))
-                indexes.insert(status?.raftAppliedIndex ?? UInt64(index))
+        do {
+            try await eventually("the members have the same applied index") {
+                var indexes: Set<UInt64> = []
+                for index in servers.indices {
+                    let status = try? await client(index).status(timeout: .seconds(1))
+                    guard let status else { return false }
+                    indexes.insert(status.raftAppliedIndex)
+                }
+                return indexes.count == 1
             }
-            if indexes.count == 1 { return }
-            try await Task.sleep(for: .milliseconds(25))
+        } catch let error as NotInTime {
+            throw Fatal(.failure, "\(error): \(log.all)", remedy: "see there")
         }
-        throw Fatal(.failure, "the members do not catch up: \(log.all)", remedy: "see there")
     }
 
     /// Waits until all members have the same hash. The responses are not simultaneous, so this may
     /// take a few rounds.
     func waitForEqualHash() async throws {
-        for _ in 0..<400 {
+        try await eventually("the members have the same hash") {
             var hashes: Set<String> = []
             for index in servers.indices {
                 let hash = try? await client(index).hashKV(timeout: .seconds(1))
                 hashes.insert(hash.map { "\($0.hash) \($0.header.revision)" } ?? "none of \(index)")
             }
-            if hashes.count == 1 { return }
-            try await Task.sleep(for: .milliseconds(25))
+            return hashes.count == 1
         }
-        throw Fatal(.failure, "the members differ", remedy: "see the log")
     }
 
     func kill(_ index: Int) async {

@@ -101,19 +101,25 @@ actor TestCluster {
     }
 
     /// The index of the leader, once all running members name the same.
-    func leader() async throws -> Int {
-        for _ in 0..<200 {
-            var leaders: Set<UInt64> = []
-            var byID: [UInt64: Int] = [:]
-            for index in members.keys.sorted() {
-                guard let member = members[index] else { continue }
-                byID[member.identity.memberID.rawValue] = index
-                leaders.insert(try await member.leadership().leader.rawValue)
-            }
-            if leaders.count == 1, let id = leaders.first, let index = byID[id] { return index }
-            try await Task.sleep(for: .milliseconds(25))
+    nonisolated func leader() async throws -> Int {
+        var found: Int?
+        try await eventually("the members agree on a leader") {
+            found = try await agreedLeader()
+            return found != nil
         }
-        throw Fatal(.failure, "the members do not agree on a leader", remedy: "see the log")
+        return try #require(found)
+    }
+
+    private func agreedLeader() async throws -> Int? {
+        var leaders: Set<UInt64> = []
+        var byID: [UInt64: Int] = [:]
+        for index in members.keys.sorted() {
+            guard let member = members[index] else { continue }
+            byID[member.identity.memberID.rawValue] = index
+            leaders.insert(try await member.leadership().leader.rawValue)
+        }
+        guard leaders.count == 1, let id = leaders.first else { return nil }
+        return byID[id]
     }
 
     func shutdown() async {

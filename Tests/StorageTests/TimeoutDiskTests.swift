@@ -1,5 +1,6 @@
 import DiskIO
 import Foundation
+import TestKit
 import Testing
 
 @Suite(.timeLimit(.minutes(1))) struct TimeoutDiskTests {
@@ -27,6 +28,6 @@ import Testing
         #expect(try disk.read(good) == [1, 2])
 
         release.signal()
-        while (try? disk.list(bad)) == nil { try await Task.sleep(for: .milliseconds(10)) }
+        try await eventually("the file system is usable again") { (try? disk.list(bad)) != nil }
     }
 }

@@ -234,11 +234,16 @@ extension RunningMembers {
                 #expect(try await watcher.next().created)
                 #expect(try await watcher.next().created)
                 _ = try await client.put(PutRequest("c", "1"))
-                for _ in 0..<3 {
+                // Any number of notifications may precede the put.
+                var count = 0
+                var revision: Int64 = 0
+                while count < 4 || revision < 2 {
                     let report = try await watcher.next()
                     #expect(report.watchID == 1 && report.events.isEmpty && !report.canceled)
+                    count += 1
+                    revision = report.header.revision
                 }
-                #expect(try await watcher.next().header.revision == 2)
+                #expect(revision == 2)
             }
         }
 

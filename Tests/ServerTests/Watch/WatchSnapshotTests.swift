@@ -70,7 +70,9 @@ extension RunningMembers {
                     try await cluster.stop(leader, signal: SIGKILL)
                     processes[watched].signal(SIGCONT)
                     try await check(watcher, client)
-                    #expect(processes[watched].errors.contains("applying snapshot"))
+                    try await eventually("the member logs the snapshot") {
+                        processes[watched].errors.contains("applying snapshot")
+                    }
                 }
             }
         }
