@@ -3,7 +3,7 @@ import SimulationKit
 import TestKit
 import Testing
 
-/// Seeds that must pass: a fixed set, and fresh ones that have never been run.
+/// A fixed set of seeds that must pass. `.ci/nightly` runs fresh ones.
 @Suite(.serialized) struct BatchTests {
     /// `SEED=n` runs that seed alone.
     @Test
@@ -21,14 +21,6 @@ import Testing
         #expect(run.summary.seeds == 1)
     }
 
-    /// `FRESH_SEEDS=n` sets the number of seeds.
-    @Test(.enabled(if: Fuzz.fresh != nil))
-    func `the etcd server simulation finds no violation in a batch of fresh seeds`() async throws {
-        let first = try #require(Fuzz.fresh).value
-        let count = environment("FRESH_SEEDS") ?? "60"
-        try await expectNothing(["--first", "\(first)", "--seeds", count])
-    }
-
     /// `OPERATOR_SEED=n` runs that seed alone.
     @Test func `the operator simulation finds no violation in a fixed batch of seeds`() async throws
     {
@@ -36,14 +28,6 @@ import Testing
             environment("OPERATOR_SEED").map { ["--seed", $0] }
             ?? ["--first", "1", "--seeds", environment("OPERATOR_SEEDS") ?? "80"]
         try await expectNothingOfOperators(arguments)
-    }
-
-    /// `FRESH_OPERATOR_SEEDS=n` sets the number of seeds; `.ci/nightly` runs thousands.
-    @Test(.enabled(if: Fuzz.fresh != nil))
-    func `the operator simulation finds no violation in a batch of fresh seeds`() async throws {
-        let first = try #require(Fuzz.fresh).value
-        let count = environment("FRESH_OPERATOR_SEEDS") ?? "10"
-        try await expectNothingOfOperators(["--first", "\(first)", "--seeds", count])
     }
 
     @Test func `a simulation stopped by SIGTERM reports the violations found so far`() async throws

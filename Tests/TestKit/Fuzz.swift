@@ -2,34 +2,14 @@
 import Glibc
 #endif
 
-/// How the fuzz tests run: a case for each of two fixed seeds, and one for a fresh seed when that
-/// is asked for. These commands need `ALL_TESTS=1`.
+/// How the fuzz tests run: a case for each of two fixed seeds. `.ci/nightly fuzz` gives them fresh
+/// ones. These commands need `ALL_TESTS=1`.
 ///
 ///     swift test --filter FuzzTests                   a few seconds for all of them
-///     FRESH_SEED=any swift test --filter FuzzTests    with a fresh random seed, too
 ///     FUZZ_SECONDS=60 swift test --filter FuzzTests   a minute for each case
 ///     SEED=123 swift test --filter WALFuzzTests       replays the case of that seed
 package enum Fuzz {
-    /// Fixed seeds and a fresh one; only the one of the environment variable `SEED` when it is set.
-    package static let seeds: [Seed] = {
-        let fixed = Seed.batch(2)
-        guard environment("SEED") == nil, let fresh else { return fixed }
-        return fixed + [fresh]
-    }()
-
-    /// The first seed that differs between runs: the value of `FRESH_SEED`, a number or `any`. If
-    /// nil, every run is the same. `.ci/run` derives one from the commit's content, so each change
-    /// gets new seeds and a rerun gets the same result. It is printed at once, so that it is known
-    /// even if the process crashes.
-    package static let fresh: Seed? = {
-        guard let wish = environment("FRESH_SEED") else { return nil }
-        var system = SystemRandomNumberGenerator()
-        guard let value = wish == "any" ? system.next() >> 24 : UInt64(wish) else {
-            fatalError("FRESH_SEED is neither a number nor \"any\": \(wish)")
-        }
-        say("the fresh seed of this process's tests: FRESH_SEED=\(value)\n")
-        return Seed(value)
-    }()
+    package static let seeds = Seed.batch(2)
 
     /// Calls `body` `rounds` times, or until `FUZZ_SECONDS` have passed if that is set. All its
     /// randomness comes from the seed.
@@ -82,13 +62,5 @@ package enum Fuzz {
 
     private static var deadline: Double? {
         environment("FUZZ_SECONDS").flatMap(Double.init).map { seconds(of: CLOCK_MONOTONIC) + $0 }
-    }
-
-    /// Writes at once, without buffering.
-    private static func say(_ text: String) {
-        let bytes = Array(text.utf8)
-        unsafe bytes.withUnsafeBytes { buffer in
-            _ = unsafe write(2, buffer.baseAddress, buffer.count)
-        }
     }
 }
