@@ -20,6 +20,8 @@ env:
   # Debian unstable with etcd 3.5.30, so that a new upload cannot fail a good commit. The nightly run
   # takes the current package.
   DEBIAN_SNAPSHOT: 20261030T120000Z
+  # The workflow has a cache of its own, and a release must not get a runner's.
+  BUILD_CACHE: ""
 
 # Only a pull request's newer commit cancels a run.
 concurrency:

@@ -9,17 +9,13 @@ inputs:
 runs:
   using: composite
   steps:
-    # A build holds absolute paths, and depends on the compiler and on the libraries' headers.
     - shell: bash
       run: |
-        .ci/setup
-        system=$({ pwd; swift --version 2>&1; dpkg-query -W 'lib*-dev' zlib1g-dev; } | sha256sum)
-        manifest=$(sha256sum <Package.swift)
+        key=$(.ci/build-cache key)
         {
-          echo "BUILD_CACHE_KEY=build-$RUNNER_ARCH-${system:0:16}-${manifest:0:16}"
+          echo "BUILD_CACHE_KEY=build-$RUNNER_ARCH-$key"
           echo "BUILD_CACHE_PATHS<<END"
-          printf '.build/%s\n' '*-linux-gnu/release' build.db checkouts mtimes.json plugins \
-            plugin-tools.yaml release.yaml repositories workspace-state.json
+          .ci/build-cache paths
           echo END
         } >>"$GITHUB_ENV"
     - if: inputs.save == 'true'
