@@ -31,15 +31,7 @@ import YAML
             UserResource.plural: CustomResourceDefinition<UserResource>().tree,
         ]
         for (kind, tree) in trees {
-            let path = "\(repositoryRoot())/Manifests/crds/\(kind).yaml"
-            let file = String(decoding: (try? readFile(path)) ?? [], as: UTF8.self)
-            #expect(
-                file == Node.yaml([Node(tree)]),
-                """
-                renew it: swift build -c release && \
-                .build/release/etcd-operator crd \(kind) >Manifests/crds/\(kind).yaml
-                """
-            )
+            try expectGenerated("Manifests/crds/\(kind).yaml", toBe: Node.yaml([Node(tree)]))
         }
     }
 
