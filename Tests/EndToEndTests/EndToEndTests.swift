@@ -1,9 +1,9 @@
 import TestKit
 import Testing
 
-/// The built programs, driven from outside. A few tests at a time, each with ports and a
-/// state directory of its own.
-@Suite(Turns(), .compactMapIssues(Variant.name)) struct EndToEndTests {}
+/// The built programs, driven from outside. Some scenarios have fixed ports, so one process runs
+/// one at a time. `.ci/scenarios` runs several processes, each in its own network namespace.
+@Suite(.serialized, .compactMapIssues(Variant.name)) struct EndToEndTests {}
 
 /// Runs a scenario with all `variants` concurrently, since it mostly waits. A failure names its
 /// variant. Variants whose tools are not installed are skipped with a message.

@@ -167,9 +167,8 @@ PARTS = (
     system("power-loss", 120, f"{MEMBER} {BENCHMARKING} Tests/System/power_loss"),
     Part(
         "end-to-end",
-        "NIGHTLY=1 EVERY_ENGINE=1 PAST_REVISIONS=100 REQUIRE_ETCD=1 "
-        f"{TEST} --skip-build --filter EndToEndTests",
-        200, f"{END_TO_END} Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
+        "NIGHTLY=1 EVERY_ENGINE=1 PAST_REVISIONS=100 REQUIRE_ETCD=1 .ci/scenarios ^EndToEndTests",
+        200, f"{END_TO_END} .ci/scenarios Manifests/systemd Manifests/kubernetes/samples", WITH_ETCD,
     ),
     system("mistakes", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/mistakes", WITH_ETCD),
     system("stores", 60, f"{PROGRAMS} {BENCHMARKING} Tests/System/real_stores"),
