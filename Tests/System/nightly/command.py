@@ -17,11 +17,12 @@ from benchmarking import Failed
 from benchmarking.commands import run
 
 from . import results
-from .parts import Part, Step
+from .parts import RELEASE, Part, Step
 from .results import PASSED, Result
 from .supervisor import supervise
 
 MINUTES = 20
+RELEASE_MINUTES = 5
 # What each of --seeds adds to the time limit. The slowest world needs several seconds.
 MINUTES_PER_SEED = 0.5
 
@@ -36,10 +37,12 @@ def parse_options(arguments: Sequence[str], names: list[str]) -> argparse.Namesp
     formatter = argparse.RawDescriptionHelpFormatter
     parser = argparse.ArgumentParser(".ci/nightly", description=__doc__, formatter_class=formatter)
     add = parser.add_argument
-    add("parts", nargs="*", metavar="PART", help="default: all")
+    add("parts", nargs="*", metavar="PART", help="default: all; with --release, further ones")
+    add("--release", action="store_true", help="only the parts that every release needs")
     add("--no-lab", action="store_true", help="leave out the parts that need a lab")
     add("--minutes", type=positive, metavar="N",
-        help=f"for each simulated world, and for the fuzzers together (default: {MINUTES})")
+        help="for each simulated world, and for the fuzzers together "
+        f"(default: {MINUTES}, or {RELEASE_MINUTES} with --release)")
     add("--seeds", type=positive, metavar="N", help="for each simulated world, instead of minutes")
     mode = parser.add_mutually_exclusive_group().add_argument
     mode("--needed", action="store_true", help="run only what failed, is outdated or never ran")
@@ -50,7 +53,11 @@ def parse_options(arguments: Sequence[str], names: list[str]) -> argparse.Namesp
         parser.error(f"there is no part '{unknown[0]}'; the parts are {' '.join(names)}")
     if (options.status or options.list) and (options.minutes or options.seeds):
         parser.error("--status and --list run nothing; omit --minutes and --seeds")
-    options.minutes = options.minutes or MINUTES
+    if options.release:
+        if options.no_lab:
+            parser.error("a release needs the parts with a lab; omit --no-lab")
+        options.parts = [*RELEASE, *options.parts]
+    options.minutes = options.minutes or (RELEASE_MINUTES if options.release else MINUTES)
     return options
 
 

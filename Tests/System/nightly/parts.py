@@ -276,3 +276,10 @@ PARTS = (
         WITH_ETCD, lab=True,
     ),
 )
+
+# What every release needs, in three hours on two cores: fresh seeds, durability, each runtime's
+# scenarios, the upgrade, and what users install and follow first.
+RELEASE = (
+    "simulate-operators", "simulate-kubernetes", "simulate-sites", "simulate-members", "power-loss",
+    "end-to-end", "release", "tutorial", "kubernetes", "upgrade", "package", "service",
+)

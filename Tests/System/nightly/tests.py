@@ -14,7 +14,7 @@ from benchmarking import ROOT, Failed
 from benchmarking.commands import run
 
 from . import command, results, supervisor
-from .parts import FUZZED, PARTS, Part, Step, targets
+from .parts import FUZZED, PARTS, RELEASE, Part, Step, targets
 from .violations import KNOWN
 
 REAL = {part.name: part for part in PARTS}
@@ -193,8 +193,16 @@ class Runs(unittest.TestCase):
         self.nightly([part("a"), replace(part("b"), lab=True)], "--list", "--no-lab")
         self.assertEqual(self.output, "a\n")
 
+    def test_a_release_runs_its_parts_and_the_named_ones_with_fewer_minutes(self) -> None:
+        parts = [part("a"), *map(part, RELEASE), part("b", "echo $MINUTES >>.build/ran")]
+        self.assertEqual(self.nightly(parts, "--release"), (" ".join(RELEASE), True))
+        self.assertEqual(self.nightly(parts, "--release", "--needed", "b"), ("b 5", True))
+
     def test_bad_arguments_are_refused(self) -> None:
-        for arguments in ("b", "--seeds 0", "--minutes x", "--status --needed", "--list --seeds 1"):
+        for arguments in (
+            "b", "--seeds 0", "--minutes x", "--status --needed", "--list --seeds 1",
+            "--release --no-lab",
+        ):
             with contextlib.redirect_stderr(io.StringIO()), self.assertRaises(SystemExit) as raised:
                 self.nightly([part("a")], *arguments.split())
             self.assertEqual(raised.exception.code, 2)
@@ -204,6 +212,10 @@ class RealParts(unittest.TestCase):
     def test_every_input_exists(self) -> None:
         inputs = {rule for part in PARTS for rule in part.inputs.split() if rule[0] != "!"}
         self.assertEqual([rule for rule in inputs if not (ROOT / rule).exists()], [])
+
+    def test_a_release_needs_at_most_twelve_parts(self) -> None:
+        self.assertLessEqual(set(RELEASE), set(REAL))
+        self.assertLessEqual(len(RELEASE), 12)
 
     def test_each_part_depends_on_the_files_in_its_script(self) -> None:
         for real in PARTS:
