@@ -67,9 +67,12 @@ final class ScenarioClients: Sendable {
         var request = RangeRequest()
         request.key = Data("/scenario/".utf8)
         request.rangeEnd = Data("/scenario0".utf8)
-        let client = connect()
-        let keys = Set(try await client.range(request).kvs.map(\.key))
-        await client.close()
+        let response: RangeResponse = try await firstAnswer("the keys can be read") {
+            let client = connect()
+            defer { Task { await client.close() } }
+            return try await client.range(request)
+        }
+        let keys = Set(response.kvs.map(\.key))
         guard keys.contains(Self.leasedKey) else { throw ScenarioFailure("the lease has expired") }
         if let lost = result.revisions.indices.first(where: { !keys.contains(Self.key($0)) }) {
             throw ScenarioFailure("acknowledged write \(lost) is lost")

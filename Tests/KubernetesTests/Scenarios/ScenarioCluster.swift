@@ -110,15 +110,11 @@ struct ScenarioCluster: Sendable {
 
     /// Merges JSON into the spec, and waits until the operator has read it.
     func patch(_ spec: String) async throws {
-        try await namespace.kubectl("patch", Self.object, "--type=merge", "-p={\"spec\":\(spec)}")
-        let generation = try await get("{.metadata.generation}")
-        try await pollKubernetes("the operator reads generation \(generation)") {
-            try await get("{.status.observedGeneration}") == generation
-        }
+        try await namespace.patchCluster(spec)
     }
 
     func scale(to replicas: Int) async throws {
-        try await namespace.kubectl("scale", Self.object, "--replicas=\(replicas)")
+        try await namespace.scaleCluster(to: replicas)
     }
 
     func get(_ template: String) async throws -> String {
@@ -143,9 +139,18 @@ struct ScenarioCluster: Sendable {
         try await namespace.pods(Self.selector + ",etcd-operator.dev/member")
     }
 
+    /// The leader's name. The status has none during an election.
+    func awaitLeader() async throws -> String {
+        try await eventually("the status names a leader") {
+            try await get("{.status.leader}")
+        } until: { name in
+            !name.isEmpty
+        }
+    }
+
     /// The Pods of the members that do not lead.
     func followers() async throws -> [ScenarioPod] {
-        let leader = try await get("{.status.leader}")
+        let leader = try await awaitLeader()
         return try await pods().filter { $0.name != leader }
     }
 

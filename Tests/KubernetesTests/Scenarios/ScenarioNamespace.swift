@@ -58,6 +58,35 @@ struct ScenarioNamespace: Sendable {
         try await kubectl("apply", "-f", path)
     }
 
+    /// Runs `change`, which edits the EtcdCluster `quickstart`, and waits until the operator has
+    /// accepted or rejected the spec.
+    func editCluster(_ change: () async throws -> Void) async throws {
+        try await change()
+        let template = "{.metadata.generation},{.status.observedGeneration}"
+        try await pollKubernetes("the operator reads the edit in \(name)") {
+            let found = try await get(ScenarioCluster.object, template).components(separatedBy: ",")
+            return found.count == 2 && found[0] == found[1]
+        }
+    }
+
+    /// Merges JSON into the spec, and waits until the operator has read it.
+    func patchCluster(_ spec: String) async throws {
+        try await editCluster {
+            try await kubectl(
+                "patch",
+                ScenarioCluster.object,
+                "--type=merge",
+                "-p={\"spec\":\(spec)}"
+            )
+        }
+    }
+
+    func scaleCluster(to replicas: Int) async throws {
+        try await editCluster {
+            try await kubectl("scale", ScenarioCluster.object, "--replicas=\(replicas)")
+        }
+    }
+
     /// Evaluates a JSONPath template on an object. Missing fields yield nothing.
     func get(_ object: String, _ template: String) async throws -> String {
         try await kubectl("get", object, "-o", "jsonpath=\(template)")

@@ -54,6 +54,16 @@ enum ScenarioOperator {
         try await namespace.pods("app.kubernetes.io/name=etcd-operator")
     }
 
+    /// After an upgrade, the Lease may have no holder, or one that is terminating.
+    static func awaitLeader() async throws -> ScenarioPod {
+        try await firstAnswer("a ready operator Pod holds the Lease") {
+            guard let pod = try await leader(), pod.isReady else {
+                throw ScenarioFailure("no ready operator Pod holds the Lease")
+            }
+            return pod
+        }
+    }
+
     /// The Pod that holds the Lease, if any does.
     static func leader() async throws -> ScenarioPod? {
         let holder = try await namespace.get("lease/etcd-operator", "{.spec.holderIdentity}")

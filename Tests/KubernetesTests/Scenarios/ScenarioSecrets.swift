@@ -1,8 +1,11 @@
 import EtcdClient
+import EtcdProto
 import Foundation
 import KubernetesAPI
+import NIOCore
 import NIOPosix
 import TLS
+import TestKit
 
 /// What an application that mounts the cluster's client and root Secrets sees at one moment.
 struct ScenarioSecrets: Sendable {
@@ -51,6 +54,18 @@ struct ScenarioSecrets: Sendable {
             user: { root },
             tls: { tls }
         )
+    }
+}
+
+extension ScenarioNamespace {
+    /// The first answer of the cluster's Service, which may still route to a member that has
+    /// stopped.
+    func read(_ request: RangeRequest) async throws -> RangeResponse {
+        try await firstAnswer("the cluster in \(name) answers a read") {
+            let client = try await ScenarioSecrets(in: self).client(in: self)
+            defer { Task { await client.close() } }
+            return try await client.range(request)
+        }
     }
 }
 

@@ -149,9 +149,7 @@ extension ScenarioCluster {
         var request = RangeRequest()
         request.key = Data("marker/".utf8)
         request.rangeEnd = Data("marker0".utf8)
-        let client = try await connectToService()
-        defer { Task { await client.close() } }
-        let response = try await client.range(request)
+        let response = try await namespace.read(request)
         let found: [String] = response.kvs.map { String(decoding: $0.key, as: UTF8.self) }
         let expected: [String] = markers.map { "marker/\($0)" }
         if found != expected { throw ScenarioFailure("found \(found) instead of \(expected)") }

@@ -14,7 +14,9 @@ extension ScenarioTests {
             }
             _ = try await cluster.backUpToClaim()
             let trash = "--selector=etcd-operator.dev/trash"
-            try #require(try await !namespace.kubectl("get", "pvc", trash, "-o=name").isEmpty)
+            try await pollKubernetes("the removed member's PVC is in the trash") {
+                try await !namespace.kubectl("get", "pvc", trash, "-o=name").isEmpty
+            }
             try await cluster.step("age the trash") {
                 let time = ISO8601DateFormatter().string(from: Date() - 25 * 3600)
                 let annotation = "etcd-operator.dev/trashed-at=\(time)"

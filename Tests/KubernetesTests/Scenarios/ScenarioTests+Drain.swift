@@ -4,7 +4,7 @@ extension ScenarioTests {
     @Test(.allScenarios) func `a cordon moves leadership and restarts no member`() async throws {
         try await ScenarioCluster.run("cordon") { cluster in
             let pods = try await cluster.pods()
-            let name = try await cluster.get("{.status.leader}")
+            let name = try await cluster.awaitLeader()
             let leaders = pods.filter { $0.name == name }
             let node = try #require(leaders.first).node
             try await cluster.namespace.kubectl("cordon", node)

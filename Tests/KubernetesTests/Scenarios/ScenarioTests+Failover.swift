@@ -189,7 +189,7 @@ private final class FailoverDrill {
     /// The first edit of the manual's "Switch over". The application goes on writing.
     func shutDown(_ site: ScenarioNamespace) async throws {
         let start = ContinuousClock.now
-        try await site.kubectl("scale", ScenarioCluster.object, "--replicas=0")
+        try await site.scaleCluster(to: 0)
         try await pollKubernetes("\(site.name) hibernates") {
             try await site.get(ScenarioCluster.object, "{.status.phase}") == "Hibernated"
         }
@@ -215,7 +215,7 @@ private final class FailoverDrill {
         userReadyAt = nil
         startWriter(at: site)
         let start = ContinuousClock.now
-        try await patchStandby(of: site, with: #"{"promote":true}"#)
+        try await site.patchCluster(#"{"standby":{"promote":true}}"#)
         try await awaitUser(in: site, reason: "AsSpecified")
         userReadyAt = ContinuousClock.now
         ScenarioCluster.report("\(title) to a Ready EtcdUser", since: start)
@@ -241,7 +241,7 @@ private final class FailoverDrill {
             throw ScenarioFailure("\(title) reports: \(message)")
         }
 
-        try await patchStandby(of: site, with: "null")
+        try await site.patchCluster(#"{"standby":null}"#)
         try await site.plugin("rollout status quickstart --timeout=3m")
         try await awaitDeltaLog(of: site)
         try await writer.verify()
@@ -270,11 +270,6 @@ private final class FailoverDrill {
             throw ScenarioFailure("\(title) lost more than the last \(seconds(Self.lossLimit))")
         }
         writer.forget(Set(lost))
-    }
-
-    private func patchStandby(of site: ScenarioNamespace, with json: String) async throws {
-        let patch = #"-p={"spec":{"standby":\#(json)}}"#
-        try await site.kubectl("patch", ScenarioCluster.object, "--type=merge", patch)
     }
 
     // MARK: - The application

@@ -235,7 +235,6 @@ extension ScenarioTests {
                 "-o",
                 #"jsonpath={.items[*].spec.replicas}{.items[*].data.cluster\.json}"#
             )
-            if state == last { try await Task.sleep(for: .milliseconds(200)) }
             guard state != last, let leader = try await ScenarioOperator.leader(), leader.isReady
             else { return false }
             let kill = ["ctr", "-n", "k8s.io", "tasks", "kill", "-s", "9", leader.containerID]

@@ -95,7 +95,7 @@ extension ScenarioTests {
                 """
             )
             try await pollKubernetes("the policy is in force, and a Pod has passed it") {
-                let victim = try #require(try await cluster.followers().first)
+                guard let victim = try await cluster.followers().first else { return false }
                 try await cluster.namespace.kubectl("delete", "pod", victim.name)
                 try await cluster.waitUntilReady(without: [victim])
                 let template = "{.spec.containers[*].resources.requests.cpu}"
@@ -151,11 +151,18 @@ extension ScenarioTests {
             try ScenarioCluster.manifest("{restartedAt: first}")
                 .write(toFile: path, atomically: false, encoding: .utf8)
             let status = "rollout status quickstart --request-timeout=30s"
-            try await cluster.namespace.kubectl("apply", "--server-side", "-f", path)
-            try await cluster.plugin("rollout restart quickstart")
+            let namespace = cluster.namespace
+            try await namespace.editCluster {
+                try await namespace.kubectl("apply", "--server-side", "-f", path)
+            }
+            try await namespace.editCluster {
+                try await cluster.plugin("rollout restart quickstart")
+            }
             try await cluster.plugin(status, prints: "is rolled out")
             let rollouts = try await cluster.rolloutCount()
-            try await cluster.namespace.kubectl("apply", "--server-side", "-f", path)
+            try await namespace.editCluster {
+                try await namespace.kubectl("apply", "--server-side", "-f", path)
+            }
             try await cluster.plugin(status, prints: "is rolled out")
             try #require(try await cluster.rolloutCount() == rollouts)
             await #expect(throws: ScenarioFailure.self) {

@@ -92,7 +92,12 @@ extension ScenarioTests {
             try await cluster.plugin("exec quickstart -- etcdctl put color red")
             for (source, color) in [("--from-file \(file)", "blue"), ("--undo", "red")] {
                 try await cluster.step("restore \(source)", keeping: kept) {
-                    try await cluster.plugin("restore quickstart \(source)", prints: "scheduled")
+                    try await cluster.namespace.editCluster {
+                        try await cluster.plugin(
+                            "restore quickstart \(source)",
+                            prints: "scheduled"
+                        )
+                    }
                     try await cluster.plugin("rollout status quickstart", prints: "is rolled out")
                     try await cluster.plugin("exec quickstart -- etcdctl get color", prints: color)
                 }

@@ -25,7 +25,11 @@ extension ScenarioTests {
             try await cluster.step("give up one follower") {
                 try await cluster.patch(Self.restoreLatest)
                 try await cluster.waitUntilStalled(by: "RestoreFailed")
-                let left = try await cluster.pods()
+                let left: [ScenarioPod] = try await eventually("a member's Pod is gone") {
+                    try await cluster.pods()
+                } until: { found in
+                    found.count < pods.count
+                }
                 try #require(left.count == 2 && left.allSatisfy(pods.contains))
             }
             try await cluster.step("raise the quota", keeping: kept) {

@@ -22,18 +22,18 @@ extension ScenarioTests {
                     try await objects("cost=b,!team") == 13
                 }
                 try #require(try await objects(ScenarioCluster.selector) == 13)
-                try #require(
+                try await pollKubernetes("the Service has the type NodePort") {
                     try await namespace.get("service/quickstart", "{.spec.type}") == "NodePort"
-                )
+                }
             }
             try await cluster.step("revert") {
                 try await cluster.patch(#"{"service":null,"networkPolicy":null}"#)
                 try await pollKubernetes("the NetworkPolicy is gone") {
                     try await objects("cost=b") == 12
                 }
-                try #require(
+                try await pollKubernetes("the Service has the type ClusterIP") {
                     try await namespace.get("service/quickstart", "{.spec.type}") == "ClusterIP"
-                )
+                }
             }
             try await cluster.step("a fleet upgrade of other clusters halts at the first") {
                 try await namespace.createFleet()

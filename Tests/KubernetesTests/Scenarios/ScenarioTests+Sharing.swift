@@ -76,8 +76,11 @@ extension ScenarioTests {
             }
         }
         // With this version, the list comes from the server's watch cache.
-        let cached = try await server.request("GET", path + "?resourceVersion=0")
-        try #require(cached.contains(#""42""#) && !cached.contains(#""later""#), "\(cached)")
+        try await eventually("the watch cache has the rewound ConfigMaps") {
+            try await server.request("GET", path + "?resourceVersion=0")
+        } until: { (cached: String) in
+            cached.contains(#""42""#) && !cached.contains(#""later""#)
+        }
     }
 
     private func restore(

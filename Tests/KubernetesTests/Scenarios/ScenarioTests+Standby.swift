@@ -24,12 +24,12 @@ extension ScenarioTests {
                 source in
                 let site = ScenarioNamespace(name: source.namespace.name + "-standby")
                 try await source.step("write \(mebibytes) MiB") { try await source.fill(mebibytes) }
-                try await source.namespace.apply(
+                let edited: String =
                     Self.secret(server.accessKey, server.secretKey)
-                        + ScenarioCluster.manifest(
-                            "{\(secure), backup: {store: \(store), schedule: ''}}"
-                        )
-                )
+                    + ScenarioCluster.manifest(
+                        "{\(secure), backup: {store: \(store), schedule: ''}}"
+                    )
+                try await source.namespace.editCluster { try await source.namespace.apply(edited) }
                 try await pollKubernetes("the delta log runs", within: .seconds(600)) {
                     try await source.get("{.status.backup.log.time}") != ""
                 }
@@ -82,6 +82,7 @@ extension ScenarioTests {
             return source.writes == before
         }
         let start = ContinuousClock.now
+        // Waiting for the status would add to the time that is measured.
         let patch = #"-p={"spec":{"standby":{"promote":true}}}"#
         try await site.kubectl("patch", ScenarioCluster.object, "--type=merge", patch)
         var secrets = ScenarioSecrets()
@@ -90,19 +91,15 @@ extension ScenarioTests {
             let client = secrets.client(in: site)
             defer { Task { await client.close() } }
             let request = PutRequest.with { $0.key = Data("first".utf8) }
-            if (try? await client.put(request, timeout: .seconds(1))) != nil { return true }
-            try await Task.sleep(for: .milliseconds(100))
-            return false
+            return (try? await client.put(request, timeout: .seconds(1))) != nil
         }
         ScenarioCluster.report("promotion to the first write", since: start)
 
-        let client = secrets.client(in: site)
-        defer { Task { await client.close() } }
         let all = RangeRequest.with {
             ($0.key, $0.rangeEnd) = (Data("key-".utf8), Data("key.".utf8))
         }
         let found = Set(
-            try await client.range(all).kvs.map { String(decoding: $0.key, as: UTF8.self) }
+            try await site.read(all).kvs.map { String(decoding: $0.key, as: UTF8.self) }
         )
         let written = source.writer.keys
         let lost = Array(written.drop { found.contains($0) })

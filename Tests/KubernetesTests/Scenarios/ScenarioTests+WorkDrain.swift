@@ -85,10 +85,8 @@ extension ScenarioCluster {
         var request = RangeRequest()
         request.key = Data("key-".utf8)
         request.rangeEnd = Data("key.".utf8)
-        let client = try await ScenarioSecrets(in: namespace).client(in: namespace)
-        defer { Task { await client.close() } }
         var writes: [Write] = []
-        for pair in try await client.range(request).kvs {
+        for pair in try await namespace.read(request).kvs {
             guard let time = times[String(decoding: pair.key, as: UTF8.self)] else { continue }
             writes.append((pair.modRevision, time))
         }

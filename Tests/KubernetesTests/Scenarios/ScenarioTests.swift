@@ -75,9 +75,7 @@ struct ScenarioTests {
     func `a rollout finishes after the leading operator is killed`() async throws {
         try await ScenarioCluster.run("rollout", access: .secrets) { cluster in
             let old = try await cluster.pods()
-            guard let leader = try await ScenarioOperator.leader() else {
-                throw ScenarioFailure("no operator Pod holds the Lease")
-            }
+            let leader = try await ScenarioOperator.awaitLeader()
             try await cluster.step("roll out while the operator is killed") {
                 try await cluster.patch(#"{"pod":{"labels":{"rollout":"new"}}}"#)
                 try await pollKubernetes("the first Pod is updated") {
@@ -174,7 +172,7 @@ extension ScenarioTests {
     }
 
     func deleteLeader(_ cluster: ScenarioCluster) async throws {
-        let leader = try await cluster.get("{.status.leader}")
+        let leader = try await cluster.awaitLeader()
         let members = try await cluster.get("{.status.members[*].id}")
         let old = try await cluster.pods().filter { $0.name == leader }
         try await cluster.namespace.kubectl("delete", "pod", leader, "--wait=false")

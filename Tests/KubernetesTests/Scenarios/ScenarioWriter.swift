@@ -112,15 +112,14 @@ final class ScenarioWriter: Sendable {
         var request = RangeRequest()
         request.key = Data("key-".utf8)
         request.rangeEnd = Data("key.".utf8)
-        var found: Set<String> = []
-        try await eventually("the keys can be read", within: .seconds(60)) {
+        let response: RangeResponse = try await firstAnswer("the keys can be read") {
             let client = await connect()
             defer { discard(client) }
-            guard let response = try? await client.range(request) else { return false }
-            for pair in response.kvs where pair.value == pair.key {
-                found.insert(String(decoding: pair.key, as: UTF8.self))
-            }
-            return true
+            return try await client.range(request)
+        }
+        var found: Set<String> = []
+        for pair in response.kvs where pair.value == pair.key {
+            found.insert(String(decoding: pair.key, as: UTF8.self))
         }
         return found
     }
