@@ -43,7 +43,7 @@ extension EndToEndTests {
             try await eventually("the ports are taken") { holder.output.contains("listening") }
             try await shell("op up quickstart")
 
-            try Data(spec(at: "127.0.0.2").utf8).write(to: URL(fileURLWithPath: cluster.spec))
+            try await cluster.edit(spec(at: "127.0.0.2"))
             try await shell("op rollout status quickstart --timeout 3m")
             #expect(try cluster.endpoints() == [0, 2, 4].map { "https://127.0.0.2:\(port + $0)" })
             #expect(try await shell("op exec -- etcdctl get key") == "key\nkept\n")

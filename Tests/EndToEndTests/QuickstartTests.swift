@@ -150,10 +150,10 @@ extension EndToEndTests {
 
             let up = try await cluster.operatorCommand("up", RunningCluster.name)
             #expect(up.status == 0, "\(up.errors)")
-            try await eventually("the data is served again") {
-                let got = try? await cluster.etcdctl(["get", "kept", "--print-value-only"])
-                return got?.output == "yes\n"
+            let kept = try await firstAnswer("the data is served again") {
+                try await cluster.etcdctl("get", "kept", "--print-value-only")
             }
+            #expect(kept == "yes\n")
 
             let all = try await cluster.operatorCommand("down", "--all")
             #expect(all.status == 0, "\(all.errors)")

@@ -20,8 +20,10 @@ extension EndToEndTests {
         private func restore(_ path: String, expecting value: String, in cluster: RunningCluster)
             async throws
         {
-            let done = try await shell("op restore quickstart --from-file \(path)", in: cluster)
-            try #require(done.status == 0, "\(done.errors)")
+            try await cluster.accepting {
+                let done = try await shell("op restore quickstart --from-file \(path)", in: cluster)
+                try #require(done.status == 0, "\(done.errors)")
+            }
             try await eventually("\(path) is restored", within: .seconds(120)) {
                 let found = try? await cluster.etcdctl(["get", "key", "--print-value-only"])
                 return found?.output == value + "\n"

@@ -6,15 +6,11 @@ extension EndToEndTests {
     /// `scale` edits the file that declares a cluster.
     @Suite(.timeLimit(.minutes(5)))
     struct ScaleVerbTests {
-        private func text(_ cluster: RunningCluster) throws -> String {
-            String(decoding: try readFile(cluster.spec), as: UTF8.self)
-        }
-
         @Test func `scale changes only replicas in the spec file, and the operator applies it`()
             async throws
         {
             let cluster = try await RunningCluster.start()
-            let before = try text(cluster)
+            let before = try cluster.specText
             let isSet = unsafe chmod(cluster.spec, 0o604) == 0
             #expect(isSet)
 
@@ -43,27 +39,26 @@ extension EndToEndTests {
             #expect(wrong.status == 2, "\(wrong.errors)")
             let absent = try await cluster.operatorCommand("scale", "nosuch", "--replicas", "5")
             #expect(absent.status == 3)
-            #expect(try text(cluster) == before)
+            #expect(try cluster.specText == before)
 
-            let scaled = try await cluster.operatorCommand(
-                "scale",
-                "ec/quickstart",
-                "--replicas",
-                "5",
-                "--current-replicas",
-                "3"
-            )
+            let scaled = try await cluster.accepting {
+                try await cluster.operatorCommand(
+                    "scale",
+                    "ec/quickstart",
+                    "--replicas",
+                    "5",
+                    "--current-replicas",
+                    "3"
+                )
+            }
             #expect(scaled.status == 0, "\(scaled.errors)")
             #expect(scaled.output.hasPrefix("quickstart scaled from 3 to 5: \(cluster.spec):"))
             let after = before.replacingOccurrences(of: "replicas: 3 #", with: "replicas: 5 #")
-            #expect(try text(cluster) == after)
+            #expect(try cluster.specText == after)
             let mode = try FileManager.default.attributesOfItem(atPath: cluster.spec)
             #expect(mode[.posixPermissions] as? Int == 0o604)
-            try await eventually("the operator has taken the edit") {
-                let got = try await cluster.operatorCommand("get", "ec", "quickstart", "-o", "yaml")
-                return got.output.contains("replicas: 5\n")
-                    && got.output.contains("generation: 2\n")
-            }
+            let got = try await cluster.operatorCommand("get", "ec", "quickstart", "-o", "yaml")
+            #expect(got.output.contains("replicas: 5\n") && got.output.contains("generation: 2\n"))
             let again = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "5")
             #expect(again.output == "quickstart unchanged: spec.replicas is 5\n")
             try await checkWithoutOperator(cluster)
@@ -76,11 +71,11 @@ extension EndToEndTests {
             let back = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "3")
             #expect(back.status == 0)
             #expect(back.errors.contains("the edit applies when one starts"))
-            let spec = try text(cluster).replacingOccurrences(
+            let spec = try cluster.specText.replacingOccurrences(
                 of: "replicas: 3",
                 with: "replicas: &three 3"
             )
-            try Data(spec.utf8).write(to: URL(fileURLWithPath: cluster.spec))
+            try cluster.saveSpec(spec)
             let doubtful = try await cluster.operatorCommand(
                 "scale",
                 "quickstart",
@@ -89,7 +84,7 @@ extension EndToEndTests {
             )
             #expect(doubtful.status == 4)
             #expect(doubtful.errors.contains("&three"), "\(doubtful.errors)")
-            #expect(try text(cluster) == spec)
+            #expect(try cluster.specText == spec)
             try FileManager.default.removeItem(atPath: cluster.spec)
             let gone = try await cluster.operatorCommand("scale", "quickstart", "--replicas", "5")
             #expect(gone.status == 3, "\(gone.errors)")

@@ -44,8 +44,10 @@ extension EndToEndTests {
                 #expect(try readFile(cluster.spec) == spec, "\(input)")
             }
 
-            let piped = try await shell("gzip < saved.db | op restore quickstart --from-file -")
-            try #require(piped.status == 0, "\(piped.errors)")
+            try await cluster.accepting {
+                let piped = try await shell("gzip < saved.db | op restore quickstart --from-file -")
+                try #require(piped.status == 0, "\(piped.errors)")
+            }
             let directory = "\(cluster.stateDirectory)/clusters/default/quickstart"
             try await eventually("the data is restored and the copy removed", within: .seconds(90))
             {

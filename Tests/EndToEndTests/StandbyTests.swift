@@ -31,8 +31,7 @@ extension EndToEndTests {
                 try await standby.awaitData(of: source)
                 #expect(standby.members().isEmpty)
 
-                let restore = try await source.operatorCommand("restore", "quickstart", "--force")
-                try #require(restore.status == 0, "\(restore.errors)")
+                try await source.editSpec("restore", "--force")
                 try await eventually("the source is restored", within: .seconds(60)) {
                     let phase = try source.field("restore", "phase") as? String
                     return try source.status()["incarnation"] as? Int == 2 && phase == "Done"
@@ -45,6 +44,7 @@ extension EndToEndTests {
 
                 // The last changes arrive while no operator follows them.
                 standby.controller.signal(SIGKILL)
+                try await standby.controller.waitForExit()
                 let lease = try await source.etcdctl("lease", "grant", "600").split(separator: " ")[
                     1
                 ]
@@ -57,10 +57,7 @@ extension EndToEndTests {
                     "cluster: quickstart",
                     with: "cluster: quickstart, promote: true"
                 )
-                try Data(promoted.utf8).write(
-                    to: URL(fileURLWithPath: standby.spec),
-                    options: .atomic
-                )
+                try standby.saveSpec(promoted)
                 try standby.startController()
                 try await standby.waitUntilServing()
                 #expect(try await standby.pairs() == expected)
@@ -100,15 +97,7 @@ extension EndToEndTests {
                 }
                 let expected = try await source.pairs()
                 await source.stop()
-                let promoted = text.replacing(
-                    "allMembers: true",
-                    with: "allMembers: true, promote: true"
-                )
-                try Data(promoted.utf8).write(
-                    to: URL(fileURLWithPath: standby.spec),
-                    options: .atomic
-                )
-                try await standby.waitUntilServing()
+                try await standby.promote()
 
                 #expect(try await standby.pairs() == expected)
                 try await standby.expectLockRevoked()
@@ -120,8 +109,8 @@ extension EndToEndTests {
                 #expect(!events.contains("MemberRestarted"))
 
                 // Switch over from three members, and back from one.
-                let next = try await Self.switchOver(from: standby, kind, backup)
-                try await Self.switchOver(from: next, kind, backup).stop()
+                let next = try await Self.switchOver(from: standby, kind, backup, round: 1)
+                try await Self.switchOver(from: next, kind, backup, round: 2).stop()
             }
         }
 
@@ -177,17 +166,14 @@ extension EndToEndTests {
                 #expect(try source.field("backup", "count") as? Int == 1)
                 await standby.stop()
 
-                let restore = try await source.operatorCommand(
-                    "restore",
-                    "quickstart",
-                    "--time=\(between)"
-                )
-                try #require(restore.status == 0, "\(restore.errors)")
+                try await source.editSpec("restore", "--time=\(between)")
                 try await eventually("the source is restored", within: .seconds(60)) {
                     try source.field("restore", "phase") as? String == "Done"
                 }
-                try await source.waitUntilServing()
-                #expect(try await source.etcdctl("user", "list") == "first\n")
+                let users = try await firstAnswer("the restored member serves") {
+                    try await source.etcdctl("user", "list")
+                }
+                #expect(users == "first\n")
                 await source.stop()
             }
         }
@@ -196,31 +182,33 @@ extension EndToEndTests {
         private static func switchOver(
             from source: RunningCluster,
             _ kind: Kind,
-            _ backup: String
+            _ backup: String,
+            round: Int
         ) async throws -> RunningCluster {
             try await source.putAndAwaitLog("before")
             let standby = try RunningCluster(
                 spec: try spec(kind, "\(backup)\n  standby: { cluster: quickstart }")
             )
             try await standby.awaitData(of: source)
-            let prefix = "/\(UUID().uuidString)/"
+            let prefix = "/round-\(round)/"
             let endpoints = try source.endpoints().joined(separator: ",")
             async let rounds = RunningCluster.putAndDelete(under: prefix, at: endpoints)
-            let user = UUID().uuidString
+            // The second key shows that the first was acknowledged.
+            try await eventually("the client writes") {
+                try await source.numbers(under: prefix)
+            } until: { keys in
+                keys.contains { $0 > 1 }
+            }
+            let user = "user-\(round)"
             _ = try await source.etcdctl("user", "add", "\(user):secret")
-            let scale = try await source.operatorCommand("scale", "quickstart", "--replicas=0")
-            try #require(scale.status == 0, "\(scale.errors)")
+            try await source.editSpec("scale", "--replicas=0")
             try await eventually("the source hibernates", within: .seconds(90)) {
                 try source.field("phase") as? String == "Hibernated"
             }
-            let promoted = String(decoding: try readFile(standby.spec), as: UTF8.self)
-                .replacing("cluster: quickstart", with: "cluster: quickstart, promote: true")
-            try Data(promoted.utf8).write(to: URL(fileURLWithPath: standby.spec), options: .atomic)
-            try await standby.waitUntilServing()
+            try await standby.promote()
 
             let (put, deleted) = await rounds
-            let keys: [Int] = try await standby.etcdctl("get", prefix, "--prefix", "--keys-only")
-                .split(separator: "\n").compactMap { Int($0.dropFirst(prefix.count)) }
+            let keys = try await standby.numbers(under: prefix)
             #expect(keys.contains(put) && keys.allSatisfy { $0 > deleted })
             #expect(try await standby.etcdctl("user", "list").contains(user))
             let message = try standby.field("restore", "message") as? String
@@ -228,7 +216,7 @@ extension EndToEndTests {
             let events = try await source.operatorCommand("events", "quickstart").output
             #expect(events.contains("LastWritesSaved") && !events.contains("LogEnded"))
 
-            _ = try await source.operatorCommand("scale", "quickstart", "--replicas=1")
+            try await source.editSpec("scale", "--replicas=1")
             let rollout = try await source.operatorCommand("rollout", "status", "quickstart")
             let printed = rollout.output + rollout.errors
             #expect(rollout.status == 1 && printed.contains("stays stopped"), "\(printed)")
@@ -255,14 +243,21 @@ extension EndToEndTests {
 
             // Both stores lose a segment that the standby has not seen, and have a later one.
             standby.controller.signal(SIGSTOP)
-            try await Task.sleep(for: .seconds(2))
-            let timeline = try #require(try source.field("backup", "timeline") as? String)
+            try await eventually("the standby's fetch has ended") { !standby.hasJob }
+            let timeline = try await eventually("the status names the timeline") {
+                try source.field("backup", "timeline") as? String ?? ""
+            } until: {
+                !$0.isEmpty
+            }
             let folders = ["one", "two"].map { "\(root.path)/\($0)/default/quickstart/\(timeline)" }
             try await source.putAndAwaitLog("b")
             try await source.putAndAwaitLog("c")
             let segments = try FileManager.default.contentsOfDirectory(atPath: folders[0])
                 .filter { $0.hasPrefix("delta-") }.sorted()
             let lost = try #require(segments.dropLast().last)
+            try await eventually("the second store has the segment", within: .seconds(60)) {
+                fileNames(in: folders[1]).contains(lost)
+            }
             for folder in folders {
                 try FileManager.default.removeItem(atPath: "\(folder)/\(lost)")
             }
@@ -277,12 +272,7 @@ extension EndToEndTests {
             await source.stop()
             try FileManager.default.removeItem(atPath: root.path + "/one")
             try Data("not a directory".utf8).write(to: URL(fileURLWithPath: root.path + "/one"))
-            let promoted = text.replacing(
-                "cluster: quickstart",
-                with: "cluster: quickstart, promote: true"
-            )
-            try Data(promoted.utf8).write(to: URL(fileURLWithPath: standby.spec), options: .atomic)
-            try await standby.waitUntilServing()
+            try await standby.promote()
             #expect(try await standby.pairs() == expected)
             await standby.stop()
         }
@@ -309,17 +299,21 @@ extension EndToEndTests {
                 try await cluster.takeLock()
                 try await cluster.putAndAwaitLog("good")
                 let file = cluster.folder.path + "/good.db"
-                _ = try await cluster.operatorCommand(
-                    "backup",
-                    "export",
-                    "quickstart",
-                    "latest",
-                    file
-                )
+                // The delta log may begin before the first backup is complete.
+                try await eventually("the first backup is exported") {
+                    try await cluster.operatorCommand(
+                        "backup",
+                        "export",
+                        "quickstart",
+                        "latest",
+                        file
+                    )
+                } until: {
+                    $0.status == 0
+                }
                 try await cluster.putAndAwaitLog("mistake")
                 let source = fromFile ? "--from-file=\(file)" : "--revision=3"
-                let restore = try await cluster.operatorCommand("restore", "quickstart", source)
-                try #require(restore.status == 0, "\(restore.errors)")
+                try await cluster.editSpec("restore", source)
 
                 // The second loss finds a timeline whose origin is another one without a backup.
                 for incarnation in [2, 3] {
@@ -344,6 +338,35 @@ extension EndToEndTests {
 extension RunningCluster {
     fileprivate func field(_ path: String...) throws -> Any? {
         path.reduce(try status() as Any?) { ($0 as? [String: Any])?[$1] }
+    }
+
+    fileprivate func editSpec(_ verb: String, _ option: String) async throws {
+        try await accepting {
+            let outcome = try await operatorCommand(verb, "quickstart", option)
+            try #require(outcome.status == 0, "\(outcome.errors)")
+        }
+    }
+
+    fileprivate func promote() async throws {
+        try await edit(replacing: "cluster: quickstart", with: "cluster: quickstart, promote: true")
+        try await waitUntilServing()
+    }
+
+    /// Whether a job of the operator runs. A job continues while the operator is suspended.
+    fileprivate var hasJob: Bool {
+        fileNames(in: "/proc").compactMap { Int32($0) }.contains { pid in
+            guard pid != controller.pid, let bytes = try? readFile("/proc/\(pid)/cmdline") else {
+                return false
+            }
+            let command = String(decoding: bytes, as: UTF8.self)
+            return command.contains("--state-dir") && command.contains(stateDirectory)
+        }
+    }
+
+    /// The numbers of the keys that `putAndDelete` has left.
+    fileprivate func numbers(under prefix: String) async throws -> [Int] {
+        let output = try await etcdctl("get", prefix, "--prefix", "--keys-only")
+        return output.split(separator: "\n").compactMap { Int($0.dropFirst(prefix.count)) }
     }
 
     fileprivate func putAndAwaitLog(_ name: String) async throws {
@@ -423,7 +446,9 @@ extension RunningCluster {
     }
 
     fileprivate func expectLockRevoked() async throws {
-        #expect(try await etcdctl("get", "lock") == "")
+        // A restore is done before its member serves.
+        let lock = try await firstAnswer("a member serves") { try await etcdctl("get", "lock") }
+        #expect(lock == "")
         #expect(try await etcdctl("lease", "list") == "found 0 leases\n")
         #expect(try field("restore", "revokedLeases") as? Int == 1)
     }

@@ -25,7 +25,7 @@ extension EndToEndTests {
                     for name in \(builtPrograms())/etcd-operator \(builtPrograms())/etcd-member; do
                         ln "$name" bin 2>/dev/null || cp "$name" bin
                     done
-                    head -c 32 /dev/urandom | base64 >key; chmod 600 key; chown 65534 key
+                    head -c 32 /dev/zero | base64 >key; chmod 600 key; chown 65534 key
                     cat >etc/box.yaml <<END
                     apiVersion: etcd-operator.dev/v1alpha1
                     kind: EtcdCluster
@@ -153,8 +153,8 @@ extension EndToEndTests {
             // The operator's user can point the record at any file, as with this link.
             try await service.run(
                 """
-                mkdir -m 755 ../other; chown 1 ../other; mv ../etc/box.yaml ../other
-                ln -s ../other/box.yaml ../etc
+                mkdir -m 755 ../other; chown 1 ../other; cp -p ../etc/box.yaml ../other
+                ln -s ../other/box.yaml ../link; mv ../link ../etc/box.yaml
                 """
             )
             let refused = try await service.attempt("op scale box --replicas 3")

@@ -136,6 +136,8 @@ extension EndToEndTests {
                     lines.write(Data("watch p/ --prefix --rev=5\n".utf8))
                     try await eventually("more history") { watch.output.contains("again") }
                     try await server.control(["put", "a", "now"])
+                    // The two watches print independently.
+                    try await eventually("an event") { watch.output.contains("now\n") }
                     try await server.control(["put", "p/7", "then"])
                     try await eventually("events") { watch.output.contains("then") }
                     lines.write(Data("progress\n".utf8))

@@ -41,10 +41,10 @@ extension EndToEndTests {
                 try await first.waitForLog("saved snapshot to disk")
                 let compatibility = "--compatibility=\(real.rawValue)"
                 let ours = try await cluster.join(.ours, flags: flags + [compatibility])
-                #expect(ours.log.contains("applying snapshot"))
+                try await ours.waitForLog("applying snapshot")
                 try await cluster.lead(ours)
                 let late = try await cluster.join(real, flags: flags)
-                #expect(late.log.contains("applied snapshot"))
+                try await late.waitForLog("applied snapshot")
                 for machine in [late, ours, first] {
                     try await cluster.lead(machine)
                     try await cluster.progress()
@@ -100,7 +100,7 @@ extension EndToEndTests {
                     let old = cluster.machines
                     let first = try await cluster.join(migration.new, flags: joining)
                     let applied = fromReal ? "applying snapshot" : "applied snapshot"
-                    #expect(first.log.contains(applied))
+                    try await first.waitForLog(applied)
                     try await cluster.lead(first)
                     try await cluster.progress()
                     try await cluster.remove(old[0])
@@ -131,7 +131,7 @@ extension EndToEndTests {
                 try await cluster.ledger.fill(5_400, bytes: 100, through: real.etcd)
                 try await cluster.lead(real)
                 let late = try await cluster.join(.ours, flags: joining)
-                #expect(late.log.contains("applying snapshot"))
+                try await late.waitForLog("applying snapshot")
                 try await cluster.lead(late)
                 try await cluster.join(.ours, flags: joining)
                 for machine in cluster.machines {

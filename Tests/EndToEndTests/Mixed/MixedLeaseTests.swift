@@ -19,7 +19,9 @@ extension EndToEndTests {
                     (real, ours, real, ours), (ours, real, ours, real),
                 ] {
                     try await cluster.lead(first)
-                    for machine in cluster.machines { try await Self.checkLeases(of: machine) }
+                    for machine in cluster.machines {
+                        try await Self.checkLeases(of: machine, under: first)
+                    }
                     let lease = try await granting.etcd.leaseGrant(ttl: 3).id
                     let key = "leased by \(granting.kind)"
                     _ = try await granting.etcd.put(
@@ -55,7 +57,7 @@ extension EndToEndTests {
         }
 
         /// Checks one member's responses about a lease from grant to revocation, under any leader.
-        private static func checkLeases(of machine: Machine) async throws {
+        private static func checkLeases(of machine: Machine, under leader: Machine) async throws {
             let lease = try await machine.etcd.leaseGrant(ttl: 600).id
             _ = try await machine.etcd.put(
                 .with {
@@ -63,17 +65,27 @@ extension EndToEndTests {
                     $0.lease = lease
                 }
             )
+            try await catchUp(leader)
             let state = try await machine.etcd.leaseTimeToLive(lease, keys: true)
             #expect(state.grantedTtl == 600 && state.ttl > 590, "\(state)")
             #expect(state.keys == [Data("held".utf8)])
             #expect(try await machine.etcd.leaseLeases().leases.map(\.id).contains(lease))
             _ = try await machine.etcd.leaseRevoke(lease)
+            try await catchUp(leader)
             #expect(try await machine.etcd.leaseTimeToLive(lease).ttl == -1)
             #expect(try await !Self.isThere("held", at: machine))
             let again = await #expect(throws: EtcdClientError.self) {
                 try await machine.etcd.leaseRevoke(lease)
             }
             #expect(again?.description.contains("requested lease not found") == true)
+        }
+
+        /// An etcd 3.5.1 leader reports on a lease without first applying what a follower has
+        /// acknowledged. A linearizable read makes it do so.
+        private static func catchUp(_ leader: Machine) async throws {
+            guard leader.kind != .ours else { return }
+            let request = RangeRequest.with { $0.key = Data("held".utf8) }
+            _ = try await leader.etcd.range(request)
         }
 
         private static func keepAlive(_ lease: Int64, through machine: Machine) throws -> Program {

@@ -140,10 +140,13 @@ extension EndToEndTests.ServiceTests {
             .filter { $0.contains("--data-dir") }.map { String($0.prefix { $0 != " " }) }
     }
 
+    /// `get` alone would show the status from before a restart, which `rollout status` distrusts.
     private func served(on machine: SystemdMachine) async throws {
-        try await eventually("the cluster is Running", within: .seconds(60)) {
-            let table = try await machine.tell("etcd-operator get etcdclusters")
-            return table.output.contains("3/3     Running")
+        try await eventually("the cluster is Running") {
+            try await machine.run("etcd-operator rollout status quickstart --timeout 0s")
+            return try await machine.run("etcd-operator get etcdclusters")
+        } until: {
+            $0.contains("3/3     Running")
         }
     }
 
