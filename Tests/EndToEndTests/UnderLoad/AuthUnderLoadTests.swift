@@ -67,7 +67,7 @@ extension EndToEndTests {
                 let flags = try await loaded.saveCredentials(as: "client")
                 let backup = try await loaded.backUp()
                 let last = try loaded.revisionOfBackup()
-                try loaded.edit("\(Self.base)\n  \(try loaded.managedAuth())")
+                try await loaded.edit("\(Self.base)\n  \(try loaded.managedAuth())")
                 try await loaded.settle(withAuth: true)
                 _ = try await loaded.backUp()
                 let drill = try await loaded.verify("latest", "--restore")
@@ -89,7 +89,9 @@ extension EndToEndTests {
         {
             try await LoadedCluster.each(Self.engines, Self.base) { loaded in
                 let flags = try await loaded.saveCredentials(as: "client")
-                try loaded.edit("\(Self.base)\n  \(try loaded.managedAuth(password: "first"))")
+                try await loaded.edit(
+                    "\(Self.base)\n  \(try loaded.managedAuth(password: "first"))"
+                )
                 try await loaded.settle(withAuth: true)
                 try await loaded.expectAdmission(flags + ["--user=root:first"])
 
@@ -111,7 +113,7 @@ extension EndToEndTests {
                 }
                 try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
 
-                try loaded.edit("\(Self.base)\n  auth: { enabled: false }")
+                try await loaded.edit("\(Self.base)\n  auth: { enabled: false }")
                 try await loaded.settle(withAuth: false)
                 try await loaded.expectAdmission(flags)
             }

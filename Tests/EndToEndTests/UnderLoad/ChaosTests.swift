@@ -15,10 +15,10 @@ extension EndToEndTests.HealingUnderLoadTests {
             #expect(
                 refused.status == 4 && refused.errors.contains("chaos scenarios are not allowed")
             )
-            let spec = try readFile(loaded.cluster.spec)
-            let allowed = String(decoding: spec, as: UTF8.self)
-                .replacing("metadata: { name: quickstart }", with: consent)
-            try Data(allowed.utf8).write(to: URL(fileURLWithPath: loaded.cluster.spec))
+            try await loaded.cluster.edit(
+                replacing: "metadata: { name: quickstart }",
+                with: consent
+            )
             let status = try await loaded.cluster.operatorCommand("rollout", "status", "quickstart")
             #expect(status.status == 0, "\(status.errors)")
 

@@ -98,13 +98,15 @@ extension EndToEndTests.HealingUnderLoadTests {
                 let copy = try await Program.run("/bin/sh", ["-c", "cp \"\(open)\" \(saved)"])
                 try #require(copy.status == 0, "\(copy.errors)")
             }
-            let order = try await cluster.operatorCommand(
-                "restore",
-                "quickstart",
-                "--from-file",
-                saved
-            )
-            try #require(order.status == 0, "\(order.errors)")
+            try await cluster.accepting {
+                let order = try await cluster.operatorCommand(
+                    "restore",
+                    "quickstart",
+                    "--from-file",
+                    saved
+                )
+                try #require(order.status == 0, "\(order.errors)")
+            }
             try await eventually("new members serve it", within: .seconds(90)) {
                 guard cluster.members().map(\.name) == LoadedCluster.names(2, 3) else {
                     return false

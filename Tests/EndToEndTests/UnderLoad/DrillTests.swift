@@ -62,7 +62,9 @@ extension EndToEndTests {
                 // A scheduled drill also restores a random revision, which may be the latest one.
                 try await eventually("a drill restores two revisions", within: .seconds(60)) {
                     let scheduled = try await loaded.verify("latest", "--restore", "--scheduled")
-                    #expect(scheduled.status == 0, "\(scheduled.errors)")
+                    guard scheduled.status == 0 else {
+                        throw RunningCluster.Failed(scheduled.errors)
+                    }
                     let seen = try readStatus("\(loaded.folder)/backup/drill/state.json")
                     let sources = (seen["source"] as? String ?? "").components(separatedBy: " and ")
                     return Set(sources).count == 2

@@ -15,9 +15,7 @@ extension EndToEndTests {
     struct HealingUnderLoadTests {
         @Test func `a wiped member is replaced`() async throws {
             try await LoadedCluster.each(Kind.all) { loaded in
-                let process = try loaded.process(of: "quickstart-1")
-                try FileManager.default.removeItem(atPath: loaded.data(of: "quickstart-1"))
-                kill(process, SIGKILL)
+                try loaded.wipe("quickstart-1")
                 try await loaded.settle(as: ["quickstart-0", "quickstart-2", "quickstart-3"])
             }
         }
@@ -28,8 +26,12 @@ extension EndToEndTests {
                 try Self.corrupt(loaded.data(of: "quickstart-2") + "/member/wal")
                 kill(process, SIGKILL)
                 try await loaded.settle(as: ["quickstart-0", "quickstart-1", "quickstart-3"])
-                // The damaged data is kept in the trash.
-                #expect(fileNames(in: "\(loaded.folder)/members/trash").count == 1)
+                let trash = try await eventually("the damaged data is in the trash") {
+                    fileNames(in: "\(loaded.folder)/members/trash")
+                } until: {
+                    !$0.isEmpty
+                }
+                #expect(trash.count == 1)
             }
         }
 
@@ -126,7 +128,7 @@ extension EndToEndTests {
             try await LoadedCluster.with(.ours) { loaded in
                 let early = try await loaded.cluster.operatorCommand("recover", "quickstart")
                 #expect(early.status == 4)
-                let leader = try #require(try loaded.status()["leader"] as? String)
+                let leader = try await loaded.currentLeader()
                 let followers = LoadedCluster.names(0, 1, 2).filter { $0 != leader }
                 try await loaded.behindTheOperatorsBack {
                     try await loaded.end(followers)
@@ -177,10 +179,10 @@ extension EndToEndTests {
                 // The cluster passes through every size in between.
                 let most = loaded.kind == .ours ? 9 : 3
                 let names = (0..<most).map { "quickstart-\($0)" }
-                try loaded.scale(to: most)
+                try await loaded.scale(to: most)
                 try await loaded.settle(as: names)
                 try await loaded.progress()
-                try loaded.scale(to: 2)
+                try await loaded.scale(to: 2)
                 // The current leader stays, so the remaining names vary.
                 let left = try await loaded.settle(with: 2)
                 #expect(Set(left).isSubset(of: names))

@@ -8,7 +8,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     {
         try await LoadedCluster.with(kind) { loaded in
             let names = LoadedCluster.names(0, 1, 2)
-            let leader = try #require(try loaded.status()["leader"] as? String)
+            let leader = try await loaded.currentLeader()
             let before = loaded.cluster.members()
             try loaded.kill(leader)
             try await loaded.restarted([leader], since: before)

@@ -13,6 +13,29 @@ extension LoadedCluster {
         _ = Glibc.kill(try process(of: member), SIGKILL)
     }
 
+    /// Deletes a member's directory and kills its process, which may exit by itself in between.
+    func wipe(_ member: String, at path: String? = nil) throws {
+        let pid = try process(of: member)
+        try FileManager.default.removeItem(atPath: path ?? data(of: member))
+        _ = Glibc.kill(pid, SIGKILL)
+    }
+
+    /// The leader in the status, which names none during an election.
+    func currentLeader() async throws -> String {
+        try await firstAnswer("the status names a leader") { () throws -> String in
+            guard let leader = try self.status()["leader"] as? String else {
+                throw RunningCluster.Failed("there is no leader")
+            }
+            return leader
+        }
+    }
+
+    /// Whether a process listens on this port of 127.0.0.1.
+    static func isListening(on port: Int) throws -> Bool {
+        let entry = "0100007F:\(String(port, radix: 16, uppercase: true)) 00000000:0000 0A"
+        return String(decoding: try readFile("/proc/net/tcp"), as: UTF8.self).contains(entry)
+    }
+
     /// Suspends the operator while `body` runs, so that it cannot restart a stopped member.
     func behindTheOperatorsBack(_ body: () async throws -> Void) async throws {
         let controller = cluster.controller
@@ -31,7 +54,7 @@ extension LoadedCluster {
 
     /// Leaves one of the first three members, whose WAL has every acknowledged write.
     func destroyLeaderAndFollower() async throws {
-        let leader = try #require(try status()["leader"] as? String)
+        let leader = try await currentLeader()
         let names = Self.names(0, 1, 2)
         let follower = try #require(names.first { $0 != leader })
         try await behindTheOperatorsBack {
@@ -45,10 +68,13 @@ extension LoadedCluster {
         }
     }
 
-    /// Waits until these members run as new processes.
+    /// Waits until these members run as new processes and the status shows them, so that no later
+    /// wait is satisfied by the status from before.
     func restarted(_ members: [String], since before: [RunningCluster.MemberProcess]) async throws {
         try await eventually("\(members) run again", within: .seconds(60)) {
-            let now = self.cluster.members()
+            let shown = try self.status()["members"] as? [[String: Any]] ?? []
+            let pids = shown.compactMap { $0["processID"] as? Int }
+            let now = self.cluster.members().filter { pids.contains(Int($0.pid)) }
             return members.allSatisfy { name in
                 now.contains { $0.name == name && !before.contains($0) }
             }

@@ -152,27 +152,32 @@ final class LoadedCluster {
 
     /// Waits until the cluster is as specified, with these members; writers use them from then on.
     func settle(as names: [String]) async throws {
-        try await settle("\(names) serve") { $0 == names }
+        _ = try await settle("\(names) serve") { $0 == names }
     }
 
     /// Waits until the cluster is as specified with `replicas` members, and returns their names.
     @discardableResult
     func settle(with replicas: Int) async throws -> [String] {
         try await settle("\(replicas) members serve") { $0.count == replicas }
-        return try memberNames()
     }
 
-    private func settle(_ what: String, _ isSo: ([String]) -> Bool) async throws {
+    private func settle(_ what: String, _ isSo: ([String]) -> Bool) async throws -> [String] {
+        var names: [String] = []
         try await eventually(what, within: .seconds(90)) {
-            let conditions = try self.status()["conditions"] as? [[String: Any]] ?? []
+            let status = try self.status()
+            let conditions = status["conditions"] as? [[String: Any]] ?? []
             let ready = conditions.first { $0["type"] as? String == "Ready" }
-            return try isSo(self.memberNames()) && ready?["status"] as? String == "True"
+            names = Self.memberNames(in: status)
+            return isSo(names) && ready?["status"] as? String == "True"
         }
         ledger.endpoints = try cluster.endpoints()
+        return names
     }
 
-    func memberNames() throws -> [String] {
-        let members = try status()["members"] as? [[String: Any]] ?? []
+    func memberNames() throws -> [String] { Self.memberNames(in: try status()) }
+
+    private static func memberNames(in status: [String: Any]) -> [String] {
+        let members = status["members"] as? [[String: Any]] ?? []
         return members.compactMap { $0["name"] as? String }
     }
 
@@ -206,7 +211,9 @@ final class LoadedCluster {
     private func check() async throws {
         let endpoints = try cluster.endpoints()
         let client = try client()
-        let (found, newest) = try await allWrites(client)
+        let (found, newest) = try await firstAnswer("the writes are read") {
+            try await self.allWrites(client)
+        }
         await client.close()
         #expect(ledger.reused.isEmpty, "revisions were given twice")
         let lost = ledger.acknowledged.filter { found[$0.value] != $0.key }
@@ -253,13 +260,10 @@ final class LoadedCluster {
                 user: { EtcdUser(parsing: WriteLedger.root) },
                 tls: ledger.tls
             )
-            try await eventually("\(endpoint) has revision \(revision)") {
-                guard let answer = try? await client.hashKV(revision: revision) else {
-                    return false
-                }
-                hashes.append(answer.hash)
-                return true
+            let hash = try await firstAnswer("\(endpoint) has revision \(revision)") {
+                try await client.hashKV(revision: revision).hash
             }
+            hashes.append(hash)
             await client.close()
         }
         #expect(Set(hashes).count == 1, "the members differ: \(hashes)")

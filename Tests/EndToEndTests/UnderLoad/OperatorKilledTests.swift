@@ -14,8 +14,14 @@ extension EndToEndTests.HealingUnderLoadTests {
                 switch round {
                 case kills / 5: try loaded.kill("quickstart-0")
                 case kills * 2 / 5: try loaded.wipe("quickstart-1")
-                case kills * 3 / 5: try loaded.scale(to: 4)
-                case kills * 4 / 5: try? loaded.kill("quickstart-2")
+                case kills * 3 / 5:
+                    // The operator may be killed before it has read the edit.
+                    let text = try loaded.cluster.specText
+                    try loaded.cluster.saveSpec(text.replacing("replicas: 3", with: "replicas: 4"))
+                case kills * 4 / 5:
+                    for member in loaded.cluster.members() where member.name == "quickstart-2" {
+                        kill(member.pid, SIGKILL)
+                    }
                 default: break
                 }
                 try await loaded.replaceOperator(afterWrites: random.within(1...150))
@@ -76,11 +82,6 @@ extension LoadedCluster {
             return text != last
         }
         return text
-    }
-
-    fileprivate func wipe(_ member: String) throws {
-        try FileManager.default.removeItem(atPath: data(of: member))
-        try kill(member)
     }
 
     /// One learner at a time, no member added or removed twice, and no reused ID.

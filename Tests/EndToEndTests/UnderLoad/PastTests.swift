@@ -57,7 +57,7 @@ extension EndToEndTests {
                 try FileManager.default.moveItem(atPath: backups + ".away", toPath: backups)
             case 3 where kind == .ours:
                 // Killing etcd 3.5.1 may lose acknowledged writes (etcd-io/etcd#13766).
-                try loaded.kill(try #require(try loaded.status()["leader"] as? String))
+                try loaded.kill(try await loaded.currentLeader())
             default: _ = try await loaded.cluster.operatorCommand("backup", "create", "quickstart")
             }
         }

@@ -67,6 +67,7 @@ extension EndToEndTests {
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 let goal = try await loaded.save(as: source)
                 _ = try await loaded.cluster.etcdctl("put", "answer", "after")
+                // A wait for the edit could outlast the fetch.
                 try await loaded.order(goal + ["--id", "back"])
                 if source == .backup {
                     try await eventually("it is being fetched", within: .seconds(30)) {
@@ -86,7 +87,10 @@ extension EndToEndTests {
                     try await loaded.replaceOperator()
                 }
                 try await loaded.awaitRestore("back")
-                #expect(try await loaded.answer() == "before\n")
+                let answer = try await firstAnswer("a new member serves") {
+                    try await loaded.answer()
+                }
+                #expect(answer == "before\n")
                 let begun = try loaded.journal().filter { $0["kind"] as? String == "BeginRestore" }
                 #expect(!begun.isEmpty && begun.count { $0["result"] as? String == "done" } <= 1)
                 let record = try readStatus("\(loaded.folder)/cluster.json")
@@ -102,12 +106,18 @@ extension EndToEndTests {
         func `a cluster is restored from the data directory of a removed member`() async throws {
             try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
-                try loaded.scale(to: 2)
+                try await loaded.scale(to: 2)
                 try await loaded.settle(with: 2)
                 _ = try await loaded.cluster.etcdctl("put", "answer", "after")
                 let trash = "\(loaded.folder)/members/trash"
-                let left = try #require(fileNames(in: trash).first)
-                try await loaded.order(["--from-file", "\(trash)/\(left)", "--id", "back"])
+                let left = try await eventually("the removed member's data is in the trash") {
+                    fileNames(in: trash)
+                } until: {
+                    !$0.isEmpty
+                }
+                try await loaded.cluster.accepting {
+                    try await loaded.order(["--from-file", "\(trash)/\(left[0])", "--id", "back"])
+                }
                 try await loaded.awaitRestore("back")
                 try await loaded.settle(with: 2)
                 #expect(try await loaded.answer() == "before\n")
@@ -153,7 +163,9 @@ extension EndToEndTests {
                 // The operator takes this backup by itself, and it records that the restore is
                 // done.
                 try await eventually("a backup of the new life", within: .seconds(60)) {
-                    try loaded.revisionOfBackup() > Self.life
+                    try loaded.revisionOfBackup()
+                } until: {
+                    $0 > Self.life
                 }
                 _ = try await loaded.cluster.etcdctl("put", "answer", "later")
                 let last = try await loaded.backUp()
@@ -177,7 +189,8 @@ extension EndToEndTests {
             try await S3Server.with { server in
                 let keys = try TemporaryDirectory("keys")
                 defer { keys.remove() }
-                let key = Data((0..<32).map { _ in UInt8.random(in: 0...255) })
+                var random = Seed(1).generator()
+                let key = Data(random.bytes(32))
                 let files = ["who": server.credentials, "key": key.base64EncodedString()]
                 for (name, text) in files {
                     let isWritten = FileManager.default.createFile(
@@ -201,7 +214,9 @@ extension EndToEndTests {
                     let source = "{ backup: latest, cluster: quickstart }"
                     try loaded.clone(.v3_4, backup + "\n  restore: { id: a, from: \(source) }")
                     try await eventually("the clone answers", within: .seconds(60)) {
-                        try await loaded.clone(has: "answer") == "before\n"
+                        try await loaded.clone(has: "answer")
+                    } until: {
+                        $0 == "before\n"
                     }
                 }
             }
@@ -249,13 +264,20 @@ extension EndToEndTests {
                     directory: folder.path
                 )
                 defer { server.signal(SIGKILL) }
+                try await eventually("the file is served") {
+                    try LoadedCluster.isListening(on: port)
+                }
                 let url = "http://127.0.0.1:\(port)/before.db"
                 try loaded.clone(.ours, "restore: { id: a, from: { url: '\(url)' } }")
                 try await eventually("the clone answers", within: .seconds(60)) {
-                    try await loaded.clone(has: "answer") == "before\n"
+                    try await loaded.clone(has: "answer")
+                } until: {
+                    $0 == "before\n"
                 }
-                #expect(try await loaded.clone(has: "leased") == "")
-                #expect(try await loaded.clone(has: "answer") == "before\n")
+                let leased = try await firstAnswer("the clone answers again") {
+                    try await loaded.clone(has: "leased")
+                }
+                #expect(leased == "")
             }
         }
     }
@@ -288,12 +310,16 @@ extension LoadedCluster {
         let object = try JSONSerialization.jsonObject(with: Data(state)) as? [String: Any]
         let body = object?["body"] as? [String: Any]
         let last = (body?["backups"] as? [[String: Any]])?.last
-        return try #require(last?["revision"] as? Int64)
+        guard let revision = last?["revision"] as? Int64 else {
+            throw RunningCluster.Failed("there is no backup")
+        }
+        return revision
     }
 
     /// Writes another manifest next to the cluster's spec file.
     fileprivate func declare(_ name: String, _ text: String) throws {
-        try Data(text.utf8).write(to: URL(fileURLWithPath: "\(cluster.spec).\(name).yaml"))
+        let file = URL(fileURLWithPath: "\(cluster.spec).\(name).yaml")
+        try Data(text.utf8).write(to: file, options: .atomic)
     }
 
     /// Declares a cluster `clone` of one member.
@@ -305,11 +331,13 @@ extension LoadedCluster {
 
     /// A key's value in the clone, with a trailing newline; empty if the key is missing.
     fileprivate func clone(has key: String) async throws -> String {
-        try await Program.run(
+        let outcome = try await Program.run(
             "\(builtPrograms())/etcd-operator",
             ["exec", "clone", "--state-dir", cluster.stateDirectory, "--", "etcdctl", "get", key]
                 + ["--print-value-only"]
-        ).output
+        )
+        guard outcome.status == 0 else { throw RunningCluster.Failed(outcome.errors) }
+        return outcome.output
     }
 
     /// Requests a restore through the spec, as a user does.
@@ -322,7 +350,7 @@ extension LoadedCluster {
 
     /// Requests a restore and waits until all members serve its data. The last option is its ID.
     func restore(_ options: String...) async throws {
-        try await order(options)
+        try await cluster.accepting { try await self.order(options) }
         try await awaitRestore(options.last ?? "")
         try await settle(with: 3)
     }

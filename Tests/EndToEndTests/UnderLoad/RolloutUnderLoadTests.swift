@@ -8,7 +8,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             let names = LoadedCluster.names(0, 1, 2)
             let before = loaded.cluster.members()
             loaded.ledger.forgetWaits()
-            try loaded.edit(
+            try await loaded.edit(
                 """
                 settings: { snapshotCount: 500, extraArgs: { max-txn-ops: "256" } }
                   storage: { quota: 4Gi }
@@ -28,7 +28,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     func `an unknown flag halts the rollout at one member, which is rolled back`() async throws {
         try await LoadedCluster.each(Kind.firstOrAll(Kind.all)) { loaded in
             let before = loaded.cluster.members()
-            try loaded.edit("settings: { extraArgs: { nonsense: \"1\" } }")
+            try await loaded.edit("settings: { extraArgs: { nonsense: \"1\" } }")
             try await loaded.told("RolloutHalted", "nonsense", "0 of 3 members")
             try await eventually("three members serve again") {
                 try loaded.status()["readyReplicas"] as? Int == 3
@@ -40,17 +40,17 @@ extension EndToEndTests.HealingUnderLoadTests {
             }
             // A restarted member uses the old configuration.
             try loaded.kill("quickstart-0")
-            try await loaded.restarted(["quickstart-0"], since: before)
-            let pid = Int(try loaded.process(of: "quickstart-0"))
+            try await loaded.restarted(["quickstart-0"], since: after)
             try await eventually("quickstart-0 serves again") {
                 let members = try loaded.status()["members"] as? [[String: Any]] ?? []
-                return members.contains { $0["processID"] as? Int == pid }
-                    && members.allSatisfy { $0["health"] as? String == "Healthy" }
+                return members.allSatisfy { $0["health"] as? String == "Healthy" }
             }
             #expect(!loaded.flags(of: loaded.cluster.members()[0]).contains("--nonsense=1"))
-            try loaded.edit("")
+            try await loaded.edit("")
             try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
-            #expect(try loaded.status()["phase"] as? String == "Running")
+            try await eventually("the halted rollout is over") {
+                try loaded.status()["phase"] as? String == "Running"
+            }
         }
     }
 
@@ -60,12 +60,14 @@ extension EndToEndTests.HealingUnderLoadTests {
     {
         try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_4]), replicas: 1) { loaded in
             let endpoints = try loaded.cluster.endpoints()
-            try loaded.edit("settings: { snapshotCount: 500 }")
+            try await loaded.edit("settings: { snapshotCount: 500 }")
             try await loaded.rolledOut(["quickstart-0"], ["--snapshot-count=500"])
             #expect(try loaded.cluster.endpoints() == endpoints)
 
             let bootstrap = try loaded.journal().count
-            try loaded.move(to: "{ address: 127.0.0.2, basePort: \(RunningCluster.nextPort()) }")
+            try await loaded.move(
+                to: "{ address: 127.0.0.2, basePort: \(RunningCluster.nextPort()) }"
+            )
             try await loaded.settle(as: ["quickstart-1"])
             let steps = try loaded.journal().dropFirst(bootstrap)
                 .filter { $0["result"] as? String == "done" }
@@ -87,7 +89,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 loaded.ledger.forgetWaits()
                 loaded.compatibility = nil
                 let endpoints = Set(try loaded.cluster.endpoints())
-                try loaded.edit("", to)
+                try await loaded.edit("", to)
                 try await loaded.rolledOut(LoadedCluster.names(4, 5, 6), [])
                 #expect(Set(try loaded.cluster.endpoints()) == endpoints)
                 for member in loaded.cluster.members() {
@@ -106,7 +108,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         try await LoadedCluster.each(Kind.firstOrAll([.ours, .v3_5])) { loaded in
             let port = RunningCluster.nextPort()
             loaded.ledger.forgetWaits()
-            try loaded.move(to: "{ address: 127.0.0.2, basePort: \(port) }")
+            try await loaded.move(to: "{ address: 127.0.0.2, basePort: \(port) }")
             try await loaded.settle(as: LoadedCluster.names(3, 4, 5))
             let endpoints = try loaded.status()["endpoints"] as? [String] ?? []
             #expect(endpoints.count == 3)
@@ -134,7 +136,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         }
         try await LoadedCluster.with(.ours) { loaded in
             loaded.ledger.forgetWaits()
-            try loaded.edit("storage: { paths: [\(folders.joined(separator: ", "))] }")
+            try await loaded.edit("storage: { paths: [\(folders.joined(separator: ", "))] }")
             try await loaded.settle(as: LoadedCluster.names(4, 5, 6))
             loaded.ledger.expectNoOutage()
             // The trash keeps the data of the surge's temporary member on its disk.
@@ -147,8 +149,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             }
             let home = "\(folders[0])/\(fileNames(in: folders[0])[0])"
             let lost = try #require(fileNames(in: home).filter(isMember).first)
-            try FileManager.default.removeItem(atPath: "\(home)/\(lost)")
-            try loaded.kill(lost)
+            try loaded.wipe(lost, at: "\(home)/\(lost)")
             let left = LoadedCluster.names(4, 5, 6, 7).filter { $0 != lost }
             try await loaded.settle(as: left)
             #expect(fileNames(in: home).contains("quickstart-7"), "on the same disk")
@@ -162,7 +163,7 @@ extension EndToEndTests.HealingUnderLoadTests {
     ) async throws {
         try await LoadedCluster.with(from) { loaded in
             loaded.ledger.forgetWaits()
-            try loaded.edit("", to)
+            try await loaded.edit("", to)
             try await loaded.waitForEvent("RolledOut")
             try await loaded.rolledOut(LoadedCluster.names(0, 1, 2), [])
             let members = try loaded.status()["members"] as? [[String: Any]] ?? []
@@ -173,7 +174,7 @@ extension EndToEndTests.HealingUnderLoadTests {
 
             // A downgrade is unsupported, so the operator does not attempt it.
             let running = loaded.cluster.members()
-            try loaded.edit("", from)
+            try await loaded.cluster.edit(loaded.spec(with: "", from), rejectedWith: "SpecRejected")
             try await loaded.waitForEvent("SpecRejected")
             for verb in [["validate"], ["plan", "-f"]] {
                 let said = try await Program.run(
@@ -186,7 +187,8 @@ extension EndToEndTests.HealingUnderLoadTests {
                 #expect(text.joined(separator: " ").contains(refusal))
             }
             #expect(loaded.cluster.members() == running)
-            try loaded.edit("", to)
+            // This is the accepted spec, so only the rejection ends.
+            try loaded.cluster.saveSpec(loaded.spec(with: "", to))
             try await loaded.settle(as: LoadedCluster.names(0, 1, 2))
         }
     }
@@ -196,7 +198,7 @@ extension EndToEndTests.HealingUnderLoadTests {
         async throws
     {
         try await LoadedCluster.with(kind) { loaded in
-            try loaded.edit("settings: { heartbeatInterval: 500ms, electionTimeout: 5s }")
+            try await loaded.edit("settings: { heartbeatInterval: 500ms, electionTimeout: 5s }")
             try await loaded.rolledOut(
                 LoadedCluster.names(0, 1, 2),
                 ["--heartbeat-interval=500", "--election-timeout=5000"]
@@ -211,7 +213,8 @@ extension EndToEndTests.HealingUnderLoadTests {
     func `a rollout completes although the operator is killed repeatedly`(kind: Kind) async throws {
         var random = (Seed.batch(1).first ?? Seed(1)).generator()
         try await LoadedCluster.with(kind) { loaded in
-            try loaded.edit("settings: { snapshotCount: 500 }")
+            // The operator may be killed before it has read the edit.
+            try loaded.cluster.saveSpec(loaded.spec(with: "settings: { snapshotCount: 500 }"))
             for _ in 0..<12 {
                 try await loaded.replaceOperator(afterWrites: random.within(1...200))
             }

@@ -25,7 +25,7 @@ extension EndToEndTests.HealingUnderLoadTests {
                 at: folder,
                 withIntermediateDirectories: false
             )
-            try loaded.scale(to: 2)
+            try await loaded.scale(to: 2)
             // The current leader stays, so the remaining names vary.
             let left = try await loaded.settle(with: 2)
             #expect(Set(left).isSubset(of: names))

@@ -26,9 +26,7 @@ extension EndToEndTests.HealingUnderLoadTests {
             try await loaded.told("UnknownMember", "3 of 3 members are healthy")
 
             // The unmanaged voter preserves the quorum, so only the lost member is replaced.
-            let process = try loaded.process(of: "quickstart-1")
-            try FileManager.default.removeItem(atPath: loaded.data(of: "quickstart-1"))
-            kill(process, SIGKILL)
+            try loaded.wipe("quickstart-1")
             try await loaded.told("quickstart-2", "3 of 3 members are healthy")
             #expect(try loaded.status()["incarnation"] as? Int == 1)
 

@@ -18,7 +18,7 @@ extension EndToEndTests {
             try await LoadedCluster.each(Self.engines, Self.store) { loaded in
                 _ = try await loaded.cluster.etcdctl("put", "answer", "before")
                 let auth = try loaded.managedAuth()
-                try loaded.edit("\(Self.store)\n  \(Self.auto)\n  \(auth)")
+                try await loaded.edit("\(Self.store)\n  \(Self.auto)\n  \(auth)")
                 try await loaded.settle(withTLS: true)
                 try await loaded.settle(withAuth: true)
                 try await loaded.told("Auto, valid until")
@@ -61,7 +61,7 @@ extension EndToEndTests {
         {
             try await LoadedCluster.each(Self.engines, Self.auto) { loaded in
                 let old = try await loaded.saveCredentials(as: "old")
-                try loaded.edit("tls: { mode: Auto, rotateCA: first, caGracePeriod: 2s }")
+                try await loaded.edit("tls: { mode: Auto, rotateCA: first, caGracePeriod: 2s }")
                 try await eventually("the rotation begins") { try loaded.rotation() != nil }
                 try await loaded.replaceOperator()
                 try await eventually("the rotation ends", within: .seconds(180)) {
@@ -121,7 +121,7 @@ extension EndToEndTests {
 
         @Test(.nightly) func `turning TLS off keeps every write`() async throws {
             try await LoadedCluster.each(Self.engines, Self.auto) { loaded in
-                try loaded.edit(RunningCluster.plaintext)
+                try await loaded.edit(RunningCluster.plaintext)
                 try await loaded.settle(withTLS: false)
                 try await loaded.expectAdmission([])
                 try await eventually("the members' keys are removed") {

@@ -21,7 +21,11 @@ extension EndToEndTests {
                 try await eventually("changes are saved", within: .seconds(60)) {
                     try loaded.savedRevision() > 0
                 }
-                let full = try #require(try loaded.status()["backup"] as? [String: Any])
+                let full: [String: Any] = try await eventually("the status has the full backup") {
+                    try loaded.status()["backup"] as? [String: Any] ?? [:]
+                } until: {
+                    $0["last"] is String
+                }
                 let base = try #require(full["last"] as? String)
                 let start = try #require(full["revision"] as? Int64)
                 var revisions: [Int64] = []
@@ -306,7 +310,7 @@ extension EndToEndTests {
                 try await eventually("changes are saved", within: .seconds(60)) {
                     try loaded.savedRevision() > 0
                 }
-                let leader = try #require(try loaded.status()["leader"] as? String)
+                let leader = try await loaded.currentLeader()
                 let names = LoadedCluster.names(0, 1, 2)
                 let survivor = try #require(names.first { $0 != leader })
                 var saved: Int64 = 0

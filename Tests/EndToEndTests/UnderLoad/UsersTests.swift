@@ -22,7 +22,7 @@ extension EndToEndTests {
                 try loaded.write(WriteLedger.root, 0o600, to: "\(loaded.cluster.folder.path)/root")
                 let flags = try await loaded.saveCredentials(as: "client")
                 try await loaded.enableUsers(flags)
-                try loaded.scale(to: 1)
+                try await loaded.scale(to: 1)
                 try await loaded.settle(with: 1)
             }
         }

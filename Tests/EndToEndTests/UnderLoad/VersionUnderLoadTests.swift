@@ -13,7 +13,7 @@ extension EndToEndTests {
         {
             try await LoadedCluster.with(.ours, compatibility: "3.5") { loaded in
                 loaded.compatibility = "3.7"
-                try loaded.edit("")
+                try await loaded.cluster.edit(loaded.spec(with: ""), rejectedWith: "SpecRejected")
                 try await loaded.waitForEvent("SpecRejected")
                 for version in ["3.6", "3.7", "3.6", "3.5"] {
                     loaded.compatibility = version
@@ -104,7 +104,7 @@ extension LoadedCluster {
         async throws
     {
         let before = try count(ofSteps: "CompleteRollout")
-        try edit(fields, kind)
+        try await edit(fields, kind)
         try await eventually("the members run \(version)", within: .seconds(120)) {
             try self.count(ofSteps: "CompleteRollout") > before && self.versions() == [version]
         }
