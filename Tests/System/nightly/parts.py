@@ -61,7 +61,8 @@ PACKAGE = (
     ".ci/packaging/build-curl .ci/packaging/link-static .ci/packaging/no-modules.c "
     ".ci/packaging/debian-archive Manifests/monitoring Manifests/samples Manifests/systemd"
 )
-HOSTS = f"{PACKAGE} Tests/System/vm-lab Tests/System/record-writes"
+WAITING = "Tests/System/waiting.sh"
+HOSTS = f"{PACKAGE} {WAITING} Tests/System/vm-lab Tests/System/record-writes"
 LAB = (
     f"{PROGRAMS} {CHARTS} {IMAGE} .ci/kubernetes .ci/kube-lab .ci/kube-lab-policies "
     ".ci/kube-lab-services"
@@ -131,7 +132,8 @@ def system(
 
 def platforms(name: str, limit: int, names: str) -> Part:
     script = "Tests/System/test-platforms"
-    return Part(name, f"{script} {names}", limit, f"{PACKAGE} {script} Tests/System/platforms")
+    inputs = f"{PACKAGE} {WAITING} {script} Tests/System/platforms"
+    return Part(name, f"{script} {names}", limit, inputs)
 
 
 PARTS = (
@@ -187,7 +189,7 @@ PARTS = (
     ),
     system(
         "monitoring", 60,
-        f"{PROGRAMS} {CHARTS} Tests/System/monitoring "
+        f"{PROGRAMS} {CHARTS} {BENCHMARKING} Tests/System/monitoring "
         f"{MANUAL}/Monitoring.md {MANUAL}/Troubleshooting.md",
     ),
     system(
@@ -196,13 +198,13 @@ PARTS = (
         f"{targets('Backup Conformance Guide Kubernetes Planning Raft Tidy')}",
         (SETUP,),
     ),
-    system("status-page", 30, PROGRAMS),
+    system("status-page", 30, f"{PROGRAMS} {BENCHMARKING}"),
     system("terraform", 30, "Manifests/terraform", (SETUP,)),
     system(
         "release", 120,
         f"{PACKAGE} {CHARTS} .ci/release .ci/packaging .github !.github/CONTRIBUTING.md "
         f"Manifests/Dockerfile Tests/System/release-stubs Tests/System/test-kind "
-        f"{MANUAL}/Verify.md",
+        f"{WAITING} {MANUAL}/Verify.md",
     ),
     Part(
         "soak", 'Tests/Soak/soak --minutes 45 --seed "$FIRST_SEED"', 90,
@@ -227,7 +229,7 @@ PARTS = (
     ),
     Part(
         "walk", "WALK_SEED=$FIRST_SEED .ci/kubernetes walk", 90,
-        f"{LAB} Tests/System/test-walk Tests/System/walk", lab=True,
+        f"{LAB} {BENCHMARKING} Tests/System/test-walk Tests/System/walk", lab=True,
     ),
     Part(
         "migration", ".ci/kubernetes migration", 180, f"{SCENARIOS} {MANUAL}/Migrate.md", WITH_ETCD,
@@ -236,12 +238,12 @@ PARTS = (
     Part(
         "upgrade", "Tests/System/test-upgrade\n.ci/kubernetes upgrade", 180,
         f"{SCENARIOS} Tests/System/test-upgrade Tests/System/previous-release "
-        f"{MANUAL}/Changelog.md {BENCHMARKING} Tests/System/test-ageing Tests/System/ageing",
+        f"{WAITING} {BENCHMARKING} Tests/System/test-ageing Tests/System/ageing",
         lab=True,
     ),
     Part(
         "teams", ".ci/kubernetes teams", 90,
-        f"{LAB} Tests/System/test-teams Tests/System/runbooks/shell.py "
+        f"{LAB} {BENCHMARKING} Tests/System/test-teams Tests/System/runbooks "
         f"Tests/System/previous-release {MANUAL}/Sharing.md",
         lab=True,
     ),
@@ -258,11 +260,12 @@ PARTS = (
     Part(
         "runbooks", "Tests/System/test-runbooks\n.ci/kubernetes runbooks", 90,
         f"{HOSTS} {LAB} Tests/System/test-runbooks Tests/System/runbooks Tests/System/walk "
-        f"{MANUAL}/OneMachine.md {MANUAL}/Troubleshooting.md {MANUAL}/ManualRecovery.md",
+        f"{BENCHMARKING} {MANUAL}/OneMachine.md {MANUAL}/Troubleshooting.md "
+        f"{MANUAL}/ManualRecovery.md",
         lab=True,
     ),
     Part("static-stores", STATIC_STORES, 30, f"{PACKAGE} {END_TO_END}"),
-    system("static-openssl", 30, PACKAGE),
+    system("static-openssl", 30, f"{PACKAGE} {WAITING}"),
     platforms("distributions", 60, "debian-11 debian-13 glibc-2.34 image"),
     platforms("old-headers", 60, "old-headers"),
     platforms("cgroup-v2", 60, "cgroup-v2"),
@@ -272,7 +275,7 @@ PARTS = (
     Part(
         "external", "Tests/System/test-external && Tests/System/test-defragmentation", 75,
         f"{PROGRAMS} .ci/kube-lab Manifests/samples Manifests/systemd {MANUAL}/External.md "
-        "Tests/System/test-external Tests/System/test-defragmentation",
+        f"{WAITING} Tests/System/test-external Tests/System/test-defragmentation",
         WITH_ETCD, lab=True,
     ),
 )
