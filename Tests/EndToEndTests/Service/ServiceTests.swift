@@ -4,9 +4,8 @@ import Testing
 
 extension EndToEndTests {
     /// Members outlive whatever happens to the operator's unit, on a real systemd with real
-    /// cgroups. The tests run one at a time, because two systemds would share their cgroups.
+    /// cgroups.
     @Suite(
-        .serialized,
         .enabled(if: SystemdMachine.isThere && Etcdctl.isThere, SystemdMachine.missing),
         .timeLimit(.minutes(5))
     )

@@ -67,6 +67,12 @@ final class SystemdMachine {
 
     /// Boots a machine, runs `body` on it, and shuts it down.
     static func with(_ body: (SystemdMachine) async throws -> Void) async throws {
+        // Two machines would share their cgroups, even if different processes boot them.
+        let lock = try FileHandle(forReadingFrom: URL(fileURLWithPath: try #require(program)))
+        defer { flock(lock.fileDescriptor, LOCK_UN) }
+        try await eventually("no other machine runs", within: .seconds(180)) {
+            flock(lock.fileDescriptor, LOCK_EX | LOCK_NB) == 0
+        }
         let machine = try await SystemdMachine()
         do {
             try await body(machine)
