@@ -220,7 +220,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "etcd-operator:0.6.0"
+          image: "etcd-operator:0.7.0"
           imagePullPolicy: IfNotPresent
           args:
             - controller
@@ -230,7 +230,7 @@ spec:
             - --metrics-address=[$(POD_IP)]:9379
           env:
             - name: MEMBER_IMAGE
-              value: "etcd-operator:0.6.0"
+              value: "etcd-operator:0.7.0"
             - name: POD_NAME
               valueFrom:
                 fieldRef:

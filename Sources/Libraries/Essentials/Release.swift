@@ -1,4 +1,4 @@
 package enum Release {
     /// `.ci/generate` copies it into the chart.
-    package static let current = "0.6.0"
+    package static let current = "0.7.0"
 }
