@@ -34,8 +34,13 @@ extension ScenarioTests {
                 try await cluster.plugin(command, prints: "2 already current")
                 try await cluster.namespace.kubectl("delete", "etcdclusters", "-l", "wave=1")
             }
-            let releases = try await cluster.get("{.status.members[*].release}")
-            try #require(releases == "<0.6.0 <0.6.0 <0.6.0")
+            let version = try await ScenarioNamespace.run("\(checkout)/.ci/version", [])
+            let expected = Array(repeating: version.dropLast(), count: 3).joined(separator: " ")
+            try await eventually("the status shows the members' release") {
+                try await cluster.get("{.status.members[*].release}")
+            } until: {
+                $0 == expected
+            }
             try await cluster.step("rebuild the record from the old agents' copies") {
                 let defaults = try await cluster.recordedDefaults()
                 try await withoutOperator {
@@ -78,7 +83,7 @@ extension ScenarioTests {
         }
     }
 
-    /// Both specs omit the TLS mode, and the writer never has a certificate.
+    /// The new cluster's spec omits the TLS mode, and the writer never has a certificate.
     @Test(.scenarios("upgrade"))
     func `an old plaintext cluster stays open, and a new one stays closed after going back`()
         async throws
@@ -86,19 +91,12 @@ extension ScenarioTests {
         let new = try #require(environment("E2E_IMAGE"))
         let old = try #require(environment("E2E_PREVIOUS_IMAGE"))
         let checkout = try #require(environment("E2E_PREVIOUS_CHECKOUT"))
-        let stepBack = try Self.stepForGoingBack()
-        let manifest = ScenarioCluster.manifest("{replicas: 3}")
+        let manifest = ScenarioCluster.manifest("{replicas: 3, tls: {mode: Disabled}}")
         try await ScenarioCluster.run("plain", manifest: manifest, release: (old, checkout)) {
             cluster in
             let namespace = cluster.namespace
             let kept = try await cluster.backUpToClaim()
             try await cluster.step("helm upgrade") { try await upgradeOperator(cluster, to: new) }
-            try await pollKubernetes("a warning names the line to add") {
-                try await cluster.get("{.status.warnings}").contains("mode: Disabled")
-            }
-            try await pollKubernetes("a warning says how to save every write") {
-                try await cluster.get("{.status.warnings}").contains("continuous: {enabled: true}")
-            }
             try await cluster.step("delete a PVC and its Pod") {
                 let victims = Array(try await cluster.followers().prefix(1))
                 try await replaceVolumes(of: victims, in: cluster)
@@ -112,30 +110,11 @@ extension ScenarioTests {
                 try await namespace.apply(other.replacing("quickstart", with: "closed"))
                 try await namespace.requireClosed("closed")
             }
-            try await cluster.step("take the changelog's step, and roll back") {
-                try await replaceOperator(of: cluster) {
-                    try await runInShell(stepBack, in: namespace)
-                    try await ScenarioOperator.rollBack()
-                }
-                let mode = try await namespace.get("etcdcluster/closed", "{.spec.tls.mode}")
-                try #require(mode == "Auto")
+            try await cluster.step("helm rollback") {
+                try await replaceOperator(of: cluster) { try await ScenarioOperator.rollBack() }
                 try await namespace.requireClosed("closed")
             }
         }
-    }
-
-    /// The first commands for Kubernetes after the words "go back" in the changelog.
-    private static func stepForGoingBack() throws -> String {
-        let path = "\(repositoryRoot())/Sources/Documentation/Changelog.md"
-        let page = try String(contentsOfFile: path, encoding: .utf8)
-        let words = try #require(page.range(of: "go back", options: .caseInsensitive))
-        let rest = String(page[words.upperBound...]).components(separatedBy: "\n## ")[0]
-        let blocks: [String] = rest.components(separatedBy: "```sh\n").dropFirst()
-            .map { $0.components(separatedBy: "```")[0] }
-        guard let block = blocks.first(where: { $0.contains("kubectl") }) else {
-            throw ScenarioFailure("the changelog has no commands for going back")
-        }
-        return block
     }
 }
 

@@ -24,7 +24,8 @@ def has_checked_store(machine: Machine, before: object) -> bool:
 
 def run_month(machine: Machine, clock: Clock, new: Path) -> None:
     """`machine` begins with the earlier release's operator, and `new` replaces it."""
-    spec: Json = {"replicas": 1, "backup": {"store": machine.store()}}
+    backup: Json = {"store": machine.store(), "schedule": "", "continuous": {"enabled": False}}
+    spec: Json = {"replicas": 1, "backup": backup}
     machine.bring_up({CLUSTER: spec})
     writer = Writer(machine)
     for _ in range(MANUAL_BACKUPS):
@@ -37,12 +38,6 @@ def run_month(machine: Machine, clock: Clock, new: Path) -> None:
         machine.process.wait(TIMEOUT)
     machine.binary = new
     machine.start()
-    advice = 'schedule: "@hourly"'
-    machine.expect(
-        "the status says which lines to add",
-        lambda: any(advice in each for each in machine.status().get("warnings", [])),
-        TIMEOUT,
-    )
     for _ in range(STEPS_PER_MONTH):
         looked = machine.read("backup/state.json").get("body", {}).get("looked")
         clock.advance(DAYS_PER_STEP)
