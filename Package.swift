@@ -537,9 +537,10 @@ for target in package.targets where commands.contains(target.name) {
     target.swiftSettings = [.unsafeFlags(["-Onone"], .when(configuration: .release))]
 }
 
-for target in package.targets where target.type != .system && !target.name.hasSuffix("Proto") {
+for target in package.targets where target.type != .system {
     if target.type == .plugin { continue }  // SwiftPM allows no settings on a plugin.
-    target.swiftSettings = settings + (target.swiftSettings ?? [])
+    let isGenerated = target.name.hasSuffix("Proto")
+    target.swiftSettings = (isGenerated ? warnings : settings) + (target.swiftSettings ?? [])
     // Most tests only say what is expected: optimising that took more than half of a build's time.
     if target.type == .test, !modelled.contains(target.name) {
         let plain = ["-Onone", "-no-emit-module-separately-wmo"]

@@ -1,5 +1,5 @@
 import Encoding
-package import SwiftProtobuf
+internal import SwiftProtobuf
 
 /// A `DeltaMessage` whose events stay encoded, since one revision may have millions.
 @dynamicMemberLookup

@@ -1,5 +1,5 @@
 import Encoding
-package import SwiftProtobuf
+internal import SwiftProtobuf
 
 /// The events of a `Delta`, as they are stored. Decoded, a deletion takes ten times the memory.
 package struct EventList: Sendable, Sequence {
