@@ -11,7 +11,7 @@ import Testing
 extension EndToEndTests {
     /// Data from earlier releases opens intact. `Tests/FixtureTools/make-fixture` makes the
     /// archives and shows which keys were written at which revision.
-    @Suite(.serialized) struct ReleaseFixtureTests {
+    @Suite struct ReleaseFixtureTests {
         static let releases = ["502078e", "0306a36"] + ReleaseCaseTests.releases
 
         static func clusters(of release: String) -> [String] {
@@ -115,7 +115,7 @@ extension EndToEndTests {
             (status["members"] as? [[String: Any]] ?? []).compactMap { $0["id"] as? String }
         }
 
-        private func checkHistory(at endpoint: String, as login: Login?) async throws {
+        private func checkHistory(at endpoint: String, as login: FixtureLogin?) async throws {
             let client = EtcdClient(
                 endpoint: endpoint,
                 group: MultiThreadedEventLoopGroup.singleton,
@@ -150,7 +150,10 @@ extension EndToEndTests {
         /// They also build all members of a restore or standby at once.
         static let releasesWithOrigins = ["55a1731c"] + releasesWithHeartbeats
         /// They also back up an external etcd.
-        static let releasesWithHeartbeats = ["65faf0b6", "512585be", "5f462170"]
+        static let releasesWithHeartbeats =
+            ["65faf0b6", "512585be", "5f462170"] + releasesWithRevocations
+        /// They also record policies, and their archives have large values.
+        static let releasesWithRevocations = ["76ebbee2"]
         /// The key with a lease is gone, whichever release created the standby.
         private static let promotedKeys = "greeting\ngrüß dich\nlast\nwrite\n"
 
@@ -203,7 +206,10 @@ extension EndToEndTests {
                     return standby?["revision"] as? Int == 7
                 }
                 // It is not Ready, since its source has been silent since the recording.
-                try fixture.edit("copies.yaml", replacing: "plain,", with: "plain, promote: true,")
+                try await awaitAcceptance(in: fixture.stateDirectory(of: "copies")) {
+                    let promoted = "plain, promote: true,"
+                    try fixture.edit("copies.yaml", replacing: "plain,", with: promoted)
+                }
                 try await fixture.awaitRestored("copies", incarnation: 1)
                 #expect(try fixture.memberNames("copies") == ["copies-0", "copies-1", "copies-2"])
                 let keys = try await fixture.keys(of: "copies")
@@ -234,15 +240,8 @@ extension EndToEndTests {
             let fixture = try await ReleaseFixture(release, case: "standby")
             defer { fixture.directory.remove() }
             #expect(try fixture.record("standby")["isStandby"] as? Bool == true)
-            // It has staged revision 5 of 7. With the snapshots zeroed, it cannot load one again.
-            let source = "\(fixture.directory.path)/backups/default/plain"
-            let timelineNames = fileNames(in: source).filter { $0.hasSuffix("-1") }
-            let timelineName = try #require(timelineNames.first)
-            for file in fileNames(in: "\(source)/\(timelineName)") where file.hasSuffix(".db.zst") {
-                let path = "\(source)/\(timelineName)/\(file)"
-                let size = try readFile(path).count
-                try Data(count: size).write(to: URL(fileURLWithPath: path))
-            }
+            // It has staged revision 5 of 7.
+            try fixture.zeroSnapshots(in: "backups/default/plain")
             try fixture.edit("standby.yaml", replacing: "plain,", with: "plain, promote: true,")
             try await fixture.withOperator {
                 try await fixture.awaitRestored("standby", incarnation: 1)
@@ -250,6 +249,32 @@ extension EndToEndTests {
                 #expect(keys == Self.promotedKeys)
                 let record = try fixture.record("standby")
                 #expect(!record.keys.contains("isStandby"))
+            }
+        }
+
+        /// See `record_large`.
+        @Test(arguments: releasesWithRevocations, ["large", "large-standby"])
+        func `an older release's large values are whole, in a member's data and in a standby's`(
+            release: String,
+            name: String
+        ) async throws {
+            let fixture = try await ReleaseFixture(release, case: name)
+            defer { fixture.directory.remove() }
+            let isStandby = name == "large-standby"
+            if isStandby {
+                try fixture.zeroSnapshots(in: "cases/large/backups/default/large")
+                try fixture.edit("\(name).yaml", replacing: "large,", with: "large, promote: true,")
+            }
+            try await fixture.withOperator {
+                if isStandby { try await fixture.awaitRestored(name, incarnation: 1) }
+                for size in [4096, 70_000, 1_000_000] {
+                    let read = try await firstAnswer("the value of \(size) bytes") {
+                        try await fixture.run("exec", name, "--", "etcdctl", "get", "\(size)")
+                    }
+                    let value = String(repeating: "\(size)\n", count: size).prefix(size)
+                    let isWhole = read == "\(size)\n\(value)\n"
+                    #expect(isWhole, "the value of \(size) bytes")
+                }
             }
         }
 
@@ -324,7 +349,9 @@ extension EndToEndTests {
                         && text.contains("`etcd-operator rollout restart restored`")
                 }
                 #expect(try fixture.record("restored")["incarnation"] as? Int == 2)
-                try await fixture.run("rollout", "restart", "restored")
+                try await awaitAcceptance(in: fixture.stateDirectory(of: "restored")) {
+                    try await fixture.run("rollout", "restart", "restored")
+                }
                 try await fixture.awaitRestored("restored", incarnation: 3)
                 try await fixture.run("rollout", "status", "restored")
                 #expect(try await fixture.keys(of: "restored") == "greeting\nhello\n")
@@ -396,156 +423,5 @@ extension EndToEndTests {
                 }
             }
         }
-    }
-}
-
-/// What `etcd-operator credentials` gives a client.
-private struct Login {
-    let authorities: String
-    let root: EtcdUser
-    let tls: TLSSettings
-}
-
-/// An unpacked archive whose specs name its new location, and whose members run the current binary.
-/// Its certificates are valid from today; `StoredRecordTests` checks them with their own dates.
-private struct ReleaseFixture {
-    let directory: TemporaryDirectory
-    /// Holds `specs` and `state`.
-    let home: String
-    private var state: String { "\(home)/state" }
-
-    /// - Parameter name: A directory in `cases`; nil for the archive's main state directory.
-    init(_ release: String, case name: String? = nil) async throws {
-        let directory = try await unpackRelease(release)
-        self.directory = directory
-        home = directory.path + (name.map { "/cases/\($0)" } ?? "")
-        for file in fileNames(in: "\(home)/specs") {
-            try edit(file, replacing: "/var/tmp/etcd-operator-fixture", with: directory.path)
-        }
-        try FileManager.default.createSymbolicLink(
-            atPath: "\(directory.path)/etcd-member",
-            withDestinationPath: "\(builtPrograms())/etcd-member"
-        )
-        let redated = try await Program.run(
-            "\(repositoryRoot())/Tests/FixtureTools/redate-certificates",
-            [state],
-            within: .seconds(120)
-        )
-        try #require(redated.status == 0, "\(redated.errors)")
-    }
-
-    func edit(_ spec: String, replacing old: String, with new: String) throws {
-        let path = "\(home)/specs/\(spec)"
-        let text = String(decoding: try readFile(path), as: UTF8.self).replacing(old, with: new)
-        try Data(text.utf8).write(to: URL(fileURLWithPath: path), options: .atomic)
-    }
-
-    /// Starts the case's unmanaged member. Its peer port follows its client port.
-    func startOriginal(clientPort: Int) throws -> Program {
-        let client = "http://127.0.0.77:\(clientPort)"
-        let peer = "http://127.0.0.77:\(clientPort + 1)"
-        return try Program(
-            "\(builtPrograms())/etcd-member",
-            [
-                "--name=original", "--data-dir=\(home)/original",
-                "--listen-client-urls=\(client)", "--advertise-client-urls=\(client)",
-                "--listen-peer-urls=\(peer)", "--initial-advertise-peer-urls=\(peer)",
-            ]
-        )
-    }
-
-    /// The body of a cluster's `cluster.json`.
-    func record(_ cluster: String) throws -> [String: Any] {
-        try readStatus("\(state)/clusters/default/\(cluster)/cluster.json")
-    }
-
-    func memberNames(_ cluster: String) throws -> [String] {
-        let members = try record(cluster)["members"] as? [[String: Any]] ?? []
-        return members.compactMap { $0["name"] as? String }
-    }
-
-    /// The keys from `a` on, and their values, each on a line.
-    func keys(of cluster: String) async throws -> String {
-        try await run("exec", cluster, "--", "etcdctl", "get", "--from-key", "a")
-    }
-
-    /// Runs `etcdctl` with the present certificate of the user `shop`.
-    func etcdctlAsShop(_ arguments: String...) async throws -> Program.Outcome {
-        let files = "\(home)/shop"
-        try await run("credentials", "users", "--user", "shop", "--output-dir", files)
-        let endpoints = String(decoding: try readFile("\(files)/endpoints"), as: UTF8.self)
-        let flags = [
-            "--endpoints=\(endpoints)", "--cacert=\(files)/ca.crt", "--cert=\(files)/tls.crt",
-            "--key=\(files)/tls.key",
-        ]
-        let etcdctl = try #require(installed("etcdctl"))
-        return try await Program.run(etcdctl, flags + arguments, environment: ["ETCDCTL_API": "3"])
-    }
-
-    /// Waits until the cluster serves in this incarnation, with no restore left to finish.
-    func awaitRestored(_ cluster: String, incarnation: Int) async throws {
-        try await eventually("\(cluster) is restored", within: .seconds(90)) {
-            let found = try status(cluster)
-            let restore = found["restore"] as? [String: Any]
-            return found["incarnation"] as? Int == incarnation
-                && restore?["phase"] as? String == "Done"
-        }
-    }
-
-    func status(_ cluster: String) throws -> [String: Any] {
-        try readStatus("\(state)/clusters/default/\(cluster)/status.json")
-    }
-
-    func login(to cluster: String) async throws -> Login {
-        let output = "\(directory.path)/credentials"
-        try await run("credentials", cluster, "--user", "root", "--output-dir", output)
-        func text(_ name: String) throws -> String {
-            String(decoding: try readFile("\(output)/\(name)"), as: UTF8.self)
-        }
-        var tls = TLSSettings()
-        tls.trustedCAs = .text(try text("ca.crt"))
-        tls.certificate = .text(try text("tls.crt"))
-        tls.key = .text(try text("tls.key"))
-        let root = EtcdUser(name: "root", password: try text("root-password"))
-        return Login(authorities: try text("ca.crt"), root: root, tls: tls)
-    }
-
-    /// The lines of a cluster's `journal` or `events` file; there must be some.
-    func storedLines(_ file: String, of cluster: String) throws -> [[String: Any]] {
-        let lines = try readFile("\(state)/clusters/default/\(cluster)/\(file).jsonl")
-            .split(separator: UInt8(ascii: "\n"))
-        try #require(!lines.isEmpty)
-        return try lines.map { line in
-            try #require(try JSONSerialization.jsonObject(with: Data(line)) as? [String: Any])
-        }
-    }
-
-    /// Runs a command that must succeed, and returns its output.
-    @discardableResult
-    func run(_ arguments: String...) async throws -> String {
-        let outcome = try await Program.run(
-            "\(builtPrograms())/etcd-operator",
-            arguments,
-            environment: ["ETCD_OPERATOR_STATE_DIR": state],
-            within: .seconds(120)
-        )
-        try #require(outcome.status == 0, "\(arguments): \(outcome.errors)")
-        return outcome.output
-    }
-
-    func withOperator(_ body: () async throws -> Void) async throws {
-        let controller = try Program(
-            "\(builtPrograms())/etcd-operator",
-            ["run", "\(home)/specs", "--state-dir", state, "--stop-on-exit"],
-            // These scenarios cover the members of small hosts.
-            environment: ["AUTO_CLIENT_THREADS": "0"]
-        )
-        do {
-            try await body()
-        } catch {
-            Issue.record(error, "\(controller.output)\(controller.errors)")
-        }
-        controller.signal(SIGTERM)
-        #expect(try await controller.waitForExit(within: .seconds(60)) == 0)
     }
 }

@@ -3,10 +3,13 @@ import AgentProtocol
 import ClusterAPI
 import ClusterModel
 import Controller
+import DiskIO
 import KubernetesAPI
 import KubernetesModel
 import KubernetesRuntime
 import Logging
+import PKI
+import StorageDoubles
 import Synchronization
 import TestKit
 import Testing
@@ -16,9 +19,10 @@ import Testing
 @Suite struct KubernetesFixtureTests {
     static let releases = ["0306a36"] + releasesWithRecords
     /// Their archives also have a declared user, and each state that three records went through.
-    static let releasesWithRecords = ["10a1ba88", "55a1731c", "65faf0b6", "512585be", previous]
-    /// Its agents run beside this operator, so its archive also has their messages.
-    static let previous = "5f462170"
+    static let releasesWithRecords =
+        ["10a1ba88", "55a1731c", "65faf0b6", "512585be", "5f462170"] + releasesWithRevocations
+    /// Their archives also have the CAs' Secret, and that of a deleted user.
+    static let releasesWithRevocations = ["76ebbee2"]
 
     @Test(arguments: releases)
     func `an older release's cluster record, action journal and status load without loss`(
@@ -113,12 +117,28 @@ import Testing
         #expect(differences(stored, written, at: "") == [".metadata.resourceVersion"])
     }
 
+    @Test(arguments: releasesWithRevocations)
+    func `a certificate that an older release revoked stays revoked`(release: String) async throws {
+        let objects = try await read("objects.json", of: release)["items"].items
+        let stored = try #require(objects.first { $0.name == "secure-pki" })
+        let earlier = try await SecurityBench()
+        try await earlier.reconcile()
+        var secret = earlier.secret("orders-pki")
+        secret["data"] = stored["data"]
+        earlier.put(secret, as: "orders-pki")
+        earlier.put(try await read("revoked.json", of: release), as: "former-etcd")
+
+        let bench = try await SecurityBench(after: earlier)
+        try await bench.reconcile()
+        let former = try Certificate(pem: try #require(bench.value("tls.crt", of: "former-etcd")))
+        let file = "/volume/clusters/default/orders/pki/members/orders-0/revoked-serials"
+        #expect(try bench.pod.disk.read(file) == Array("\(former.serialNumber)\n".utf8))
+    }
+
     /// A message that loses nothing when it is decoded and encoded again works in both directions:
     /// from an old sender, and to an old receiver.
     @Test func `the previous release's agent messages keep every field`() async throws {
-        var exchanges = try await read("messages.json", of: Self.previous).fields
-        // That release only warns if this question fails, and this one never asks it.
-        exchanges["order-isAuthenticationEnabled-200"] = nil
+        let exchanges = try await read("messages.json", of: previousRelease).fields
         let paths = Set(exchanges.values.compactMap { $0["path"].stringValue })
         #expect(paths == Set(Self.routes.keys))
         for (name, exchange) in exchanges {
@@ -136,7 +156,7 @@ import Testing
     @Test func `the previous release's members have the flags and image hash of this one`()
         async throws
     {
-        let objects = try await read("objects.json", of: Self.previous)["items"].items
+        let objects = try await read("objects.json", of: previousRelease)["items"].items
         let stored = try #require(objects.first { $0.name == "secure-record" })
         let file = try #require(stored["data", "cluster.json"].stringValue)
         var record = try StateFile.decode(ClusterRecord.self, from: Array(file.utf8))
@@ -159,7 +179,7 @@ import Testing
     @Test func `the previous release's agent reports the digest that its certificate files have`()
         async throws
     {
-        let exchanges = try await read("messages.json", of: Self.previous)
+        let exchanges = try await read("messages.json", of: previousRelease)
         let order = try parse(exchanges["order-replaceCertificates-200", "request"].stringValue)
         let sent = order["order", "replaceCertificates", "files"]
         let files = try JSON.decode([CertificateFile].self, from: sent.json.utf8)
@@ -171,11 +191,12 @@ import Testing
     @Test func `an agent that reports no release is above the floor if it writes users`()
         async throws
     {
-        let exchange = try await read("messages.json", of: Self.previous)["observe-200"]
+        let exchange = try await read("messages.json", of: previousRelease)["observe-200"]
         var report = try parse(exchange["response"].stringValue)
         func release() throws -> MemberRelease {
             try JSON.decode(AgentReport.self, from: report.json.utf8).release
         }
+        report["reportedRelease"] = .null
         #expect(try release().description == "<0.6.0" && !release().isBelowFloor)
         for key in ["buildsSeedsTogether", "canLeaveService", "revokesLeases", "writesUsers"] {
             report[key] = .null

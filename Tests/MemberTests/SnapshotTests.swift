@@ -262,7 +262,7 @@ import Testing
     /// `Tests/FixtureTools/record-snapshot-stream` records the request's body. Members of both
     /// releases run side by side during an upgrade, so the same rows must also be sent as the same
     /// bytes.
-    @Test(arguments: ["5f462170"])
+    @Test(arguments: [previousRelease])
     func `an older release's snapshot stream loads, and re-encodes unchanged`(release: String)
         async throws
     {
@@ -294,7 +294,7 @@ import Testing
 
     /// `record_described_snapshot` in `Tests/FixtureTools/make-fixture` records the response. An
     /// operator and its members can be of different releases, so both must compute the same digest.
-    @Test(arguments: ["5f462170"])
+    @Test(arguments: [previousRelease])
     func `an older release's described snapshot has the digest that this release computes`(
         release: String
     ) async throws {

@@ -16,7 +16,9 @@ import Testing
     /// They also number the histories of an external etcd, and report checks in heartbeats.
     static let releasesWithPromotions = ["512585be"] + releasesWithClocks
     /// They also leave clock objects, and take a name over when they start empty.
-    static let releasesWithClocks = ["5f462170"]
+    static let releasesWithClocks = ["5f462170"] + releasesWithRevocations
+    /// They also record the default TLS mode and backups, and the policy `AcceptLoss`.
+    static let releasesWithRevocations = ["76ebbee2"]
     static let clusters = ["ledger", "ledger-encrypted"]
 
     @Test(arguments: releases, clusters)

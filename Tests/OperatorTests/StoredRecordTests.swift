@@ -42,6 +42,9 @@ import Testing
         if StoredBackupTests.releasesWithPromotions.contains(release) {
             newer += ["replaced", "superseded"]
         }
+        if StoredBackupTests.releasesWithRevocations.contains(release) {
+            newer += ["defaults", "large", "large-standby"]
+        }
         for name in ["standby", "users", "two-stores", "adoption"] + restores + newer {
             try checkRoundTrip(ClusterRecord.self, at: cluster(name) + "/cluster.json")
         }
@@ -113,11 +116,70 @@ import Testing
         }
     }
 
+    /// See `record_defaults`.
+    @Test(arguments: StoredBackupTests.releasesWithRevocations)
+    func `an earlier release's recorded defaults and policies are read`(release: String)
+        async throws
+    {
+        let names = ["defaults", "large"]
+        let files = names.map { "cases/\($0)/state/clusters/default/\($0)/cluster.json" }
+        let directory = try await unpackRelease(release, only: files)
+        defer { directory.remove() }
+        let records = try files.map { file in
+            try StateFile.decode(ClusterRecord.self, from: readFile("\(directory.path)/\(file)"))
+        }
+        for spec in [records[0].accepted.spec, records[0].applied.spec] {
+            #expect(spec.healing.quorumLoss.policy == .acceptLoss)
+            #expect(spec.healing.dataLoss.policy == .acceptLoss)
+        }
+        let defaults = records[0].defaults.spec
+        #expect(defaults.tls.mode == .auto && defaults.tls != records[0].accepted.spec.tls)
+        #expect(defaults.backup.schedule?.text == "@hourly")
+        #expect(defaults.backup.continuous.isEnabled)
+        // This cluster's spec has turned both off.
+        #expect(records[1].defaults.spec.tls.mode == .disabled)
+        #expect(records[1].defaults.spec.backup.schedule?.text == "@hourly")
+    }
+
+    /// The members' list is removed first, so that it must come from `users.json`.
+    @Test(arguments: StoredBackupTests.releasesWithRevocations)
+    func `a certificate that an earlier release revoked stays revoked, and the others can be`(
+        release: String
+    ) async throws {
+        let directory = try await unpackRelease(release, only: ["cases/defaults"])
+        defer { directory.remove() }
+        let home = "\(directory.path)/cases/defaults"
+        let cluster = "\(home)/state/clusters/default/defaults"
+        func text(_ path: String) throws -> String {
+            String(decoding: try readFile(path), as: UTF8.self)
+        }
+        let former = try Certificate(pem: try text("\(home)/former.crt"))
+        let shop = try Certificate(pem: try text("\(home)/shop.crt"))
+        let serials = "\(cluster)/pki/members/defaults-0/revoked-serials"
+        let list = try readFile("\(cluster)/pki/client.crl")
+        for file in [serials, "\(cluster)/pki/client.crl"] { try FileDisk().remove(file) }
+
+        let recordFile = try readFile("\(cluster)/cluster.json")
+        let record = try StateFile.decode(ClusterRecord.self, from: recordFile)
+        let state = try StateDirectory(existing: "\(home)/state", on: FileDisk())
+        let pki = state.cluster(record.cluster).certificates
+        let manager = CertificateManager(store: pki, delivery: pki)
+        let now = Timestamp(seconds: shop.notBefore + 86_400)
+        _ = await manager.reconcile(record, clients: nil, at: now)
+        #expect(try text(serials) == former.serialNumber + "\n")
+        #expect(try readFile("\(cluster)/pki/client.crl") == list)
+
+        try await manager.revoke(users: ["shop"], at: now)
+        _ = await manager.reconcile(record, clients: nil, at: now)
+        let both = [former.serialNumber, shop.serialNumber].sorted()
+        #expect(RevocationList(text: try text(serials)).serialNumbers == both)
+    }
+
     /// Otherwise the next rollout would restart members whose settings it does not change.
     @Test(arguments: ["plain", "encrypted", "secure"])
-    func `the members of 0.5.0 have the flags of this release`(name: String) async throws {
+    func `the previous release's members have the flags of this one`(name: String) async throws {
         let file = "state/clusters/default/\(name)/cluster.json"
-        let directory = try await unpackRelease("5f462170", only: [file])
+        let directory = try await unpackRelease(previousRelease, only: [file])
         defer { directory.remove() }
         let stored = try readFile("\(directory.path)/\(file)")
         var record = try StateFile.decode(ClusterRecord.self, from: stored)

@@ -1,3 +1,7 @@
+/// The release whose members and agents run beside this one's programs during an upgrade. Only its
+/// archives also have what it sends.
+package let previousRelease = "76ebbee2"
+
 /// Unpacks the archive that `Tests/FixtureTools/make-fixture` made of a release. The caller removes
 /// the directory.
 ///
