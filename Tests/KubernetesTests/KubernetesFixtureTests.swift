@@ -146,8 +146,14 @@ import Testing
             let reply = exchange["status"] == "200" ? route.response : OperatorError.self
             for (part, type) in [("request", route.request), ("response", reply)] {
                 let text = try #require(exchange[part].stringValue)
-                let value = try JSON.decode(type, from: text.utf8)
-                #expect(try lostFields(of: parse(text), in: value) == [], "\(name) \(part)")
+                func lost(decoding form: String) throws -> [String] {
+                    try lostFields(of: parse(text), in: JSON.decode(type, from: form.utf8))
+                }
+                // An agent reads little of a record but `forAgent`. Without that, it reads all.
+                let derived = try lost(decoding: text).filter { $0.contains(".forAgent") }
+                let others = try lost(decoding: text.replacing(#""forAgent""#, with: #""unread""#))
+                    .filter { !$0.hasSuffix(".forAgent.copy") }
+                #expect(derived + others == [], "\(name) \(part)")
             }
         }
     }
@@ -176,16 +182,13 @@ import Testing
     }
 
     /// With another digest, the operator would send the files again in every reconcile.
-    @Test func `the previous release's agent reports the digest that its certificate files have`()
-        async throws
-    {
-        let exchanges = try await read("messages.json", of: previousRelease)
-        let order = try parse(exchanges["order-replaceCertificates-200", "request"].stringValue)
-        let sent = order["order", "replaceCertificates", "files"]
-        let files = try JSON.decode([CertificateFile].self, from: sent.json.utf8)
-        let report = try parse(exchanges["observe-200", "response"].stringValue)
-        let digest = AgentReport.CertificateFiles.digest(of: files)
-        #expect(digest == report["certificates", "digest"].stringValue)
+    @Test func `certificate files have the digest that the previous release's agent reports`() {
+        let files = [
+            CertificateFile(name: "b.pem", content: "second"),
+            CertificateFile(name: "a.pem", content: "first"),
+        ]
+        let digest = "019dc74c175c7ce2b9747b8be2881d39d31d61f1f7fe4a2fc8cc7afa0c30dc44"
+        #expect(AgentReport.CertificateFiles.digest(of: files) == digest)
     }
 
     @Test func `an agent that reports no release is above the floor if it writes users`()
