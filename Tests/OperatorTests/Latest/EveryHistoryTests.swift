@@ -2,12 +2,12 @@ import HistorySimulator
 import TestKit
 import Testing
 
-/// `HISTORY_STEPS=n` sets the length of the histories.
+/// `HISTORY_STEPS=n` sets the length of the histories. `.ci/nightly histories` has six.
 @Suite struct EveryHistoryTests {
     #if DEBUG
     private static let defaultSteps = 3
     #else
-    private static let defaultSteps = 5
+    private static let defaultSteps = 4
     #endif
 
     @Test(arguments: HistorySetting.daily)
