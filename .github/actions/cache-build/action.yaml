@@ -12,8 +12,9 @@ runs:
     - shell: bash
       run: |
         key=$(.ci/build-cache key)
+        manifest=$(sha256sum <Package.swift)
         {
-          echo "BUILD_CACHE_KEY=build-$RUNNER_ARCH-$key"
+          echo "BUILD_CACHE_KEY=build-$RUNNER_ARCH-$key-${manifest:0:16}"
           echo "BUILD_CACHE_PATHS<<END"
           .ci/build-cache paths
           echo END
