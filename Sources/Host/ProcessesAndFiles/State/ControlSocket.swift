@@ -2,8 +2,8 @@ import DiskIO
 import Libc
 
 package enum ControlSocket {
-    /// `sun_path` has 108 bytes, including the terminating NUL.
-    private static let maxLength = 107
+    /// SwiftNIO's limit on every system, although Linux allows 107 bytes.
+    private static let maxLength = 103
 
     /// The socket is in the state directory. If that path is too long for a socket, it is in
     /// `XDG_RUNTIME_DIR`, or else in a per-user directory under `/tmp`.
