@@ -204,7 +204,7 @@ import Testing
             "what was ordered down stays down (14)",
             "forgetsSync",
             in: 400,
-            from: 276,
+            from: 381,
             ignoring: ["no step is repeated with effect (17)"]
         ),
         find(
@@ -256,7 +256,7 @@ import Testing
         ),
         find(single, "relaunchesTwo", in: 100, ignoring: [quorum]),
         find("a CA rotation cuts no client off unannounced", "dropsCAEarly", in: 400, from: 17),
-        find("leaders are fast enough for all (22)", "leaps", in: 100, from: 3),
+        find("leaders are fast enough for all (22)", "leaps", in: 100, from: 26),
         find(
             "no engine gets the other's data",
             "swapsEngine",
