@@ -128,7 +128,7 @@ extension EndToEndTests {
             )
             defer { stranger.signal(SIGKILL) }
             let listening = "0100007F:\(String(port, radix: 16, uppercase: true)) 00000000:0000 0A"
-            try await eventually("the stranger listens") {
+            try await eventually("the port is taken") {
                 String(decoding: try readFile("/proc/net/tcp"), as: UTF8.self).contains(listening)
             }
             _ = try await cluster.operatorCommand("up", RunningCluster.name)

@@ -42,7 +42,7 @@ extension LoadedCluster {
             try #require(installed("python3")),
             ["-m", "http.server", "\(port)", "--bind", "127.0.0.1"]
         )
-        try await eventually("the stranger listens") { try Self.isListening(on: port) }
+        try await eventually("the port is taken") { try Self.isListening(on: port) }
         return stranger
     }
 }
