@@ -192,7 +192,8 @@ extension EndToEndTests {
             try await standby.awaitData(of: source)
             let prefix = "/round-\(round)/"
             let endpoints = try source.endpoints().joined(separator: ",")
-            async let rounds = RunningCluster.putAndDelete(under: prefix, at: endpoints)
+            let rounds = Task { await RunningCluster.putAndDelete(under: prefix, at: endpoints) }
+            defer { rounds.cancel() }
             // The second key shows that the first was acknowledged.
             try await eventually("the client writes") {
                 try await source.numbers(under: prefix)
@@ -207,7 +208,7 @@ extension EndToEndTests {
             }
             try await standby.promote()
 
-            let (put, deleted) = await rounds
+            let (put, deleted) = await rounds.value
             let keys = try await standby.numbers(under: prefix)
             #expect(keys.contains(put) && keys.allSatisfy { $0 > deleted })
             #expect(try await standby.etcdctl("user", "list").contains(user))

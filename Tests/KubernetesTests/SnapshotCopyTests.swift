@@ -104,9 +104,10 @@ private final class TransferAgents: AgentConnection {
         let agents = try TransferAgents()
         let runtime = try await makeRuntime(agents)
         let source = SnapshotHolder.member("orders-0")
-        async let first = runtime.copySnapshot("file", from: source, to: [.member("orders-1")])
-        async let second = runtime.copySnapshot("file", from: source, to: [.member("orders-2")])
-        let digests = try await [first, second]
+        let copies = ["orders-1", "orders-2"].map { member in
+            Task { try await runtime.copySnapshot("file", from: source, to: [.member(member)]) }
+        }
+        let digests = try await [copies[0].value, copies[1].value]
         #expect(digests == ["digest", "digest"])
         let oneCopy = ["offer", "download", "withdraw"]
         #expect(agents.commands.withLock { $0 } == oneCopy + oneCopy)

@@ -163,12 +163,12 @@ import Testing
         let leases = owner.keyspace.allLeases
         #expect(leases.contains { !$0.sortedKeys.isEmpty })
         let file = try FileDisk().open("\(directory.path)/snapshot.db", .create)
-        async let written = Task {
+        let written = Task {
             defer { view.close() }
             return try SnapshotFile.write(view, to: file)
-        }.value
+        }
         for _ in 0..<10 { try owner.work(100) }
-        let summary = try await written
+        let summary = try await written.value
         #expect(owner.keyspace.consistentIndex > index)
         #expect(summary.consistentIndex.rawValue == index)
         #expect(summary.term.rawValue == 3)

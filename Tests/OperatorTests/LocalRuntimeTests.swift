@@ -104,7 +104,7 @@ import Testing
         let stage = try Stage()
         let runtime = try stage.runtime()
         let done = Flag()
-        async let strangers = Task.detached {
+        let strangers = Task.detached {
             var strangers: [String] = []
             while !done.isSet {
                 try runtime.adopt(ifOlderThan: .zero)
@@ -113,13 +113,13 @@ import Testing
                 }
             }
             return strangers
-        }.value
+        }
         for _ in 0..<200 {
             kill(try stage.start(stage.waiting, with: runtime), SIGKILL)
             try await eventually("it ends") { runtime.process(using: stage.data) == .none }
         }
         done.set()
-        #expect(try await strangers == [])
+        #expect(try await strangers.value == [])
         try await stage.clean(runtime)
     }
 

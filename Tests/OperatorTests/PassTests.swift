@@ -454,10 +454,10 @@ import Testing
         #expect(try stage.cluster.record()?.members.count == 4)
 
         let worker = stage.worker
-        async let down: Void = worker.perform(.down)
+        let down = Task { try await worker.perform(.down) }
         try await eventually("the command is queued") { await worker.pendingCommands > 0 }
         await stage.pass(3, finishing: false)
-        try await down
+        try await down.value
         #expect(stage.processes.running.isEmpty)
     }
 

@@ -10,10 +10,10 @@ import Testing
         defer { for server in servers { server.signal(SIGKILL) } }
         var commands: [Program] = []
         for _ in 0..<60 {
-            async let server = Program("/bin/sleep", ["600"])
-            async let command = Program("/bin/true")
-            servers.append(try await server)
-            commands.append(try await command)
+            let server = Task { try Program("/bin/sleep", ["600"]) }
+            let command = Task { try Program("/bin/true") }
+            servers.append(try await server.value)
+            commands.append(try await command.value)
         }
         for command in commands { #expect(try await command.waitForExit() == 0) }
     }

@@ -35,9 +35,9 @@ import Testing
         let watch = try StateWatch()
         #expect(!watch.hasEnded)
         let start = ContinuousClock.now
-        async let waiting: Void = watch.wait()
+        let waiting = Task { await watch.wait() }
         watch.end()
-        await waiting
+        await waiting.value
         for _ in 0..<10 { await watch.wait() }
         #expect(watch.hasEnded)
         #expect(ContinuousClock.now - start < .seconds(4))

@@ -83,14 +83,14 @@ extension RunningMembers {
                     TxnRequest.with { $0.success = [put("a", "\(number)"), put("z", "\(number)")] }
                 }
                 let read = TxnRequest.with { $0.success = [get("a"), list(), list(), get("z")] }
-                async let written: Void = {
+                let written = Task {
                     for (number, write) in writes.enumerated() {
                         let revision = try await client.txn(write).header.revision
                         if number % 10 == 9 {
                             _ = try await client.compact(.with { $0.revision = revision })
                         }
                     }
-                }()
+                }
                 for _ in 0..<30 {
                     let response = try await client.txn(read)
                     let ranges = response.responses.map(\.responseRange)
@@ -98,7 +98,7 @@ extension RunningMembers {
                     #expect(ranges[1].kvs.count == 30 && ranges[2].kvs.count == 30)
                     #expect(ranges.allSatisfy { $0.header.revision == response.header.revision })
                 }
-                try await written
+                try await written.value
                 let old = TxnRequest.with { $0.success = [list { $0.revision = 5 }] }
                 let error = await #expect(throws: (any Error).self) { try await client.txn(old) }
                 #expect("\(String(describing: error))".contains("compacted"))

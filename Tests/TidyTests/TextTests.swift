@@ -30,6 +30,15 @@ import Testing
         }
     }
 
+    /// It crashes a process now and then. `concurrently` has the reason.
+    @Test func `no child task is bound with let`() throws {
+        for file in try SourceTree.swift() {
+            for (number, line) in file.lines.enumerated() where line.contains(" async" + " let ") {
+                Issue.record("\(file.path):\(number + 1): use `concurrently`, or a `Task`")
+            }
+        }
+    }
+
     @Test func `the repository's top level has only the allowed entries`() {
         let allowed = [
             "Package.swift", "Package.resolved", "Sources", "Tests", "Manifests", "Charts",

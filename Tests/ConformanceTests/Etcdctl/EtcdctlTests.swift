@@ -15,9 +15,10 @@ struct EtcdctlTests {
     {
         try require(release.testDescription, isThere: release.isInstalled)
         let lines = EtcdctlCommands.all
-        async let theirs = transcripts(of: lines, release, Self.contender(release))
-        async let ours = transcripts(of: lines, release, .ours)
-        let (expected, found) = (try await theirs, try await ours)
+        let theirs = Task { try await transcripts(of: lines, release, Self.contender(release)) }
+        defer { theirs.cancel() }
+        let found = try await transcripts(of: lines, release, .ours)
+        let expected = try await theirs.value
         try #require(expected.count == lines.count && found.count == lines.count)
         for (number, line) in lines.enumerated() {
             if release == .v3_4, EtcdctlCommands.newer.contains(line) { continue }

@@ -123,9 +123,9 @@ private final class UnprivilegedClients: Sendable {
                 continue
             }
             let token = state.withLock { $0.token }
-            async let pending = calls.send(toPort: port, token: token)
+            let pending = Task { [calls] in try await calls.send(toPort: port, token: token) }
             let anonymous = try await calls.send(toPort: port, token: nil)
-            let tenant = try await pending
+            let tenant = try await pending.value
             try check(anonymous, of: "anonymous", allowed: Self.openToAll, port)
             try check(tenant, of: "the tenant", allowed: Self.openToUsers, port)
             let read = tenant[Self.ownRead]

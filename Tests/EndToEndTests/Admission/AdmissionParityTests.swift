@@ -12,9 +12,10 @@ extension EndToEndTests {
         {
             let etcd = try EtcdReleases.program("etcd", of: "3.7") ?? CurrentEtcd.tool("etcd")
             let etcdctl = try CurrentEtcd.tool("etcdctl")
-            async let upstream = UnreadyCluster(etcd, etcdctl).survey()
+            let upstream = Task { try await UnreadyCluster(etcd, etcdctl).survey() }
+            defer { upstream.cancel() }
             let ours = try await UnreadyCluster("\(builtPrograms())/etcd-member", etcdctl).survey()
-            let theirs = try await upstream
+            let theirs = try await upstream.value
 
             let health: Set = ["Health/Check", "Health/Watch"]
             let documented: [UnreadyCluster.State: Set<String>] = [
@@ -106,11 +107,11 @@ private final class UnreadyCluster {
 
     private func callEveryMethod(at index: Int) async throws -> Outcomes {
         let (calls, port, token) = (try SampleCall.all(), port + 2 * index, try #require(token))
-        async let root = calls.send(toPort: port, token: token)
+        let root = Task { try await calls.send(toPort: port, token: token) }
         let anonymous = try await calls.send(toPort: port, token: nil)
         // A process that has exited would refuse everything too.
         try #require(await isListening(index), "\(processes[index]?.errors ?? "")")
-        return Outcomes(anonymous: anonymous, root: try await root)
+        return Outcomes(anonymous: anonymous, root: try await root.value)
     }
 
     private func url(_ offset: Int) -> String { "http://127.0.0.1:\(port + offset)" }

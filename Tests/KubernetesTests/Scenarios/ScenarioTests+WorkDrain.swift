@@ -66,12 +66,15 @@ extension ScenarioCluster {
         guard let node = try await workPod()?.node else { throw ScenarioFailure("no work Pod") }
         let (namespace, selector) = (namespace, "--pod-selector=\(Self.selector)")
         do {
-            async let drain = namespace.kubectl("drain", node, selector, "--timeout=2m")
+            let drain = Task {
+                try await namespace.kubectl("drain", node, selector, "--timeout=2m")
+            }
+            defer { drain.cancel() }
             try await pollKubernetes("the work Pod runs on another node", within: .seconds(30)) {
                 guard let pod = try await workPod() else { return false }
                 return pod.isReady && pod.node != node
             }
-            _ = try await drain
+            _ = try await drain.value
         } catch {
             try await namespace.kubectl("uncordon", node)
             throw error

@@ -204,9 +204,9 @@ extension RunningMembers {
             try await with { client, watcher, cluster in
                 try await watcher.create("a")
                 #expect(try await watcher.next().created)
-                async let status = watcher.end()
+                let end = Task { await watcher.end() }
                 await cluster.stop(0)
-                #expect(await status == GRPCStatus(.unavailable, "etcdserver: server stopped"))
+                #expect(await end.value == GRPCStatus(.unavailable, "etcdserver: server stopped"))
             }
         }
 

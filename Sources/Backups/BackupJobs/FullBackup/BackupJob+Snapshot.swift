@@ -71,12 +71,16 @@ extension BackupJob {
             of: Int64.self,
             bufferingPolicy: .bufferingNewest(1)
         )
-        async let packed = packer.runOnThread(copy, known: received, throttle, progress: sink)
-        let facts = try await reader.facts(of: copy.path)
-        try await confirm(facts)
-        tell("compressing")
-        for await done in progress { tell("compressing", done, of: received.size) }
-        let sums = try await packed.get()
+        let (facts, packed) = try await concurrently { () throws(OperatorError) in
+            let facts = try await reader.facts(of: copy.path)
+            try await confirm(facts)
+            tell("compressing")
+            for await done in progress { tell("compressing", done, of: received.size) }
+            return facts
+        } and: {
+            await packer.runOnThread(copy, known: received, throttle, progress: sink)
+        }
+        let sums = try packed.get()
         try onDisk { () throws(DiskError) in try directory.disk.remove(copy.path) }
         return (facts, sums)
     }

@@ -93,10 +93,14 @@ struct BackupSource: Sendable {
         _ members: any JobMembers
     ) async throws(OperatorError) -> String? {
         let revision = copy.hashRevision
-        async let first = witnessHash(at: revision, of: witnesses.first?.url, members)
         let own: HashComparison.Answer
+        let firstAnswer: HashComparison.Answer?
         do throws(MemberError) {
-            own = try await members.hash(at: revision, of: url)
+            (own, firstAnswer) = try await concurrently { () throws(MemberError) in
+                try await members.hash(at: revision, of: url)
+            } and: {
+                await witnessHash(at: revision, of: witnesses.first?.url, members)
+            }
         } catch {
             return nil
         }
@@ -108,7 +112,6 @@ struct BackupSource: Sendable {
                     + "revision \(revision)"
             )
         }
-        let firstAnswer = await first
         for (index, witness) in witnesses.enumerated() {
             var answer = firstAnswer
             if index > 0 { answer = await witnessHash(at: revision, of: witness.url, members) }

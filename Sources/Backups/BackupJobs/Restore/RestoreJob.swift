@@ -244,9 +244,12 @@ package struct RestoreJob: Sendable {
             defer { file.close() }
             prepared.hasHash = try fetch(backup, past.series, past.spec, to: file)
             place.tell("checking backup \(backup.name)")
-            async let checked = check(path)
-            try onDisk { () throws(DiskError) in try file.sync() }
-            let facts = try await checked.get()
+            let (_, checked) = try await concurrently { () throws(OperatorError) in
+                try onDisk { () throws(DiskError) in try file.sync() }
+            } and: {
+                await check(path)
+            }
+            let facts = try checked.get()
             guard facts.hash == backup.hash else {
                 let what = "backup \(backup.name) does not match the hash in its manifest"
                 throw OperatorError(.damaged, what)
@@ -257,7 +260,6 @@ package struct RestoreJob: Sendable {
         return try await snapshots.facts(of: path).hashRevision
     }
 
-    /// Returns a `Result`, because `async let` loses the type of an error.
     private func check(_ path: String) async -> Result<SnapshotFacts, OperatorError> {
         do {
             return .success(try await snapshots.facts(of: path))

@@ -10,9 +10,12 @@ extension Members {
             let mayRun = member.process == .unreachable && record.members[index].launched
             return member.isRunning || mayRun
         }
-        async let unmanaged = probeUnmanagedVoters(record)
-        let results = await look(at: running.map { record.members[$0].clientURL })
-        for (id, url, probe) in await unmanaged {
+        let (results, unmanaged) = await concurrently {
+            await look(at: running.map { record.members[$0].clientURL })
+        } and: {
+            await probeUnmanagedVoters(record)
+        }
+        for (id, url, probe) in unmanaged {
             (seen.unmanagedURLs[id], seen.unmanagedProbes[id]) = (url, probe)
         }
         var responses: [String: MemberProbeResult] = [:]
