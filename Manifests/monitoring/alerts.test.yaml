@@ -234,6 +234,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdDegraded",namespace="n",cluster="c"}', value: 1}
 
+  - name: members below the floor raise only their own alert
+    interval: 1m
+    input_series:
+      - *operator
+      - series: 'etcd_operator_blocked{namespace="n",cluster="c",reason="ReleaseTooOld"}'
+        values: 1x40
+      - series: 'etcd_operator_condition{namespace="n",cluster="c",type="Ready",status="False"}'
+        values: 1x40
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - expr: *firing
+        eval_time: 40m
+        exp_samples:
+          - {labels: '{alertname="EtcdReleaseTooOld",namespace="n",cluster="c"}', value: 1}
+
   - name: one cluster's rollout is halted, another is paused, and a third is stopped
     interval: 1m
     input_series:

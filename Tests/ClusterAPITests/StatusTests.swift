@@ -123,7 +123,7 @@ import Testing
                 $0.role = .leader
                 $0.health = .healthy
                 $0.message = "m"
-                ($0.version, $0.release) = ("3.5.33", .floor)
+                ($0.version, $0.release) = ("3.5.33", MemberRelease("0.6.0"))
                 $0.dbSize = 1
                 $0.revision = 1
                 $0.processID = 1

@@ -327,7 +327,7 @@ extension EndToEndTests {
         }
 
         /// The pinned binary is a script that runs `etcd-member` in the archive's root.
-        @Test func `members below the floor serve, and are restored after the printed upgrade`()
+        @Test func `stopped members below the floor start with the installed binary`()
             async throws
         {
             let fixture = try await ReleaseFixture("512585be", case: "restored")
@@ -336,23 +336,15 @@ extension EndToEndTests {
             let script = """
                 #!/bin/sh
                 [ "$1" = --version ] || exec '\(builtPrograms())/etcd-member' "$@"
-                printf 'etcd Version: 3.5.33\\nImplementation: etcd-member\\nRelease: 0.4.0\\n'
+                printf 'etcd Version: 3.5.33\\nImplementation: etcd-member\\nRelease: 0.5.0\\n'
                 """
             try Data(script.utf8).write(to: URL(fileURLWithPath: program), options: .atomic)
             try FileManager.default.setAttributes([.posixPermissions: 0o755], ofItemAtPath: program)
-            try fixture.edit("restored.yaml", replacing: "id: undo", with: "id: again")
             try await fixture.withOperator {
-                try await eventually("the restore is refused", within: .seconds(60)) {
-                    let text = try await fixture.run("describe", "restored")
-                    return text.contains("release 0.4.0") && text.contains("Healthy since")
-                        && text.contains("RestoreFailed")
-                        && text.contains("`etcd-operator rollout restart restored`")
+                try await eventually("the members are started", within: .seconds(60)) {
+                    try await fixture.run("events", "restored")
+                        .contains("because its binary is of a release before 0.6.0")
                 }
-                #expect(try fixture.record("restored")["incarnation"] as? Int == 2)
-                try await awaitAcceptance(in: fixture.stateDirectory(of: "restored")) {
-                    try await fixture.run("rollout", "restart", "restored")
-                }
-                try await fixture.awaitRestored("restored", incarnation: 3)
                 try await fixture.run("rollout", "status", "restored")
                 #expect(try await fixture.keys(of: "restored") == "greeting\nhello\n")
             }

@@ -191,22 +191,6 @@ import Testing
         #expect(AgentReport.CertificateFiles.digest(of: files) == digest)
     }
 
-    @Test func `an agent that reports no release is above the floor if it writes users`()
-        async throws
-    {
-        let exchange = try await read("messages.json", of: previousRelease)["observe-200"]
-        var report = try parse(exchange["response"].stringValue)
-        func release() throws -> MemberRelease {
-            try JSON.decode(AgentReport.self, from: report.json.utf8).release
-        }
-        report["reportedRelease"] = .null
-        #expect(try release().description == "<0.6.0" && !release().isBelowFloor)
-        for key in ["buildsSeedsTogether", "canLeaveService", "revokesLeases", "writesUsers"] {
-            report[key] = .null
-        }
-        #expect(try release().isBelowFloor)
-    }
-
     /// A recording may lack these.
     @Test func `rarely used agent commands keep their JSON encoding`() throws {
         let orders: [(any Encodable, String)] = [

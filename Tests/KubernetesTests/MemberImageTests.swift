@@ -1,5 +1,6 @@
 import ClusterAPI
 import ClusterModel
+import Controller
 import KubernetesRuntime
 import Testing
 
@@ -13,5 +14,20 @@ import Testing
         #expect(warning?.hasPrefix("members run the image old, and the operator new;") == true)
         record.accepted.spec.image = "old"
         #expect(record.warning(ofImagesOtherThan: "new") == nil)
+    }
+
+    @Test func `members that left a pinned image below the floor are named`() {
+        var record = AgentFixture.record()
+        (record.accepted.spec.image, record.applied.spec.image) = ("old", "old")
+        record.members[0].launch = MemberLaunchConfig(program: "old", sha256: "", arguments: [])
+        #expect(record.warning(ofImagesOtherThan: "new") == nil)
+        record.members[0].launch?.program = "new"
+        let warning = record.warning(ofImagesOtherThan: "new")
+        #expect(warning?.hasSuffix("update or remove spec.image") == true)
+    }
+
+    @Test func `upstream etcd keeps its image when its agent gets the operator's`() {
+        let old = PinnedBinary(program: "old etcd:3.6 3.6", sha256: "")
+        #expect(ImageStore(image: "new").currentPath(insteadOf: old) == "new etcd:3.6 3.6")
     }
 }

@@ -12,16 +12,13 @@ import Synchronization
 /// Calls an agent in this process.
 private struct DirectAgent: AgentConnection {
     let pod: AgentFixture
-    let isOld: Bool
 
     func observe(
         _ record: ClusterRecord,
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport {
         let request = AgentRequest.Observe(to: pod.recipient, record: record, cursor: cursor)
-        var report = try await pod.agent.observe(request)
-        if isOld { (report.reportedRelease, report.writesUsers) = (nil, nil) }
-        return report
+        return try await pod.agent.observe(request)
     }
 
     func trace() async throws(OperatorError) -> TraceReport {
@@ -49,11 +46,7 @@ struct SecurityBench {
     var record: ClusterRecord
 
     /// - Parameter image: The operator's. The member's Pod has the image `a`.
-    init(
-        after earlier: SecurityBench? = nil,
-        image: String = "a",
-        hasOldAgent: Bool = false
-    ) async throws {
+    init(after earlier: SecurityBench? = nil, image: String = "a") async throws {
         let server = earlier?.server ?? RecordServer()
         let pod = try earlier?.pod ?? AgentFixture()
         var record = AgentFixture.record()
@@ -86,7 +79,7 @@ struct SecurityBench {
             clocks: clocks,
             logger: logger
         )
-        context.connectAgent = { _, _, _, _ in DirectAgent(pod: pod, isOld: hasOldAgent) }
+        context.connectAgent = { _, _, _, _ in DirectAgent(pod: pod) }
         let records = ConfigMapRecords(
             resource: ["metadata": ["name": "orders", "namespace": "default"]],
             api: server,

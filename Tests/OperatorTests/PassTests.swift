@@ -42,21 +42,26 @@ import Testing
     }
 
     @Test(.timeLimit(.minutes(1)))
-    func `rule 41: a new member gets the installed binary if the others' is below the floor`()
-        async throws
-    {
+    func `rule 41: members below the floor are left alone, until they start again`() async throws {
         let stage = try WorkerStage()
         try await stage.bringUp()
         var record = try #require(try stage.cluster.record())
         for index in 0..<3 { record.members[index].launch?.sha256 = "old" }
         try stage.cluster.save(record)
         let next = try WorkerStage(after: stage)
-        try await next.bringUp()
-        #expect(try next.cluster.status()?.members.allSatisfy { $0.release == .unreported } == true)
+        func binaries() throws -> [String?]? {
+            try next.cluster.record()?.members.map(\.launch?.sha256)
+        }
         next.declare("replicas: 4")
         await next.pass(4)
-        let binaries = try next.cluster.record()?.members.map(\.launch?.sha256)
-        #expect(binaries == ["old", "old", "old", "00"])
+        #expect(try next.cluster.status()?.plan?.blockedBy == "ReleaseTooOld")
+        #expect(try binaries() == ["old", "old", "old"])
+        next.declare("replicas: 0")
+        await next.pass(4)
+        #expect(next.processes.running.isEmpty)
+        next.declare("replicas: 3")
+        await next.pass(4)
+        #expect(try binaries() == ["00", "00", "00"])
     }
 
     @Test(.timeLimit(.minutes(1)))

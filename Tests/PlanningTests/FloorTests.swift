@@ -3,14 +3,31 @@ import ClusterModel
 import Rules
 import Testing
 
-/// What a cluster with members below the floor may do (safety rule 41).
+/// What the operator does while members run a release below the floor (safety rule 41).
 @Suite struct FloorTests {
-    private static let restart = "to upgrade, run `etcd-operator rollout restart orders`"
-
     private func running(_ release: String, _ seen: Observation = Orders.healthy()) -> Observation {
-        var seen = seen
+        let launch = MemberLaunchConfig(program: "old", sha256: "old", arguments: [])
+        var seen = seen.with(record: { record in
+            for index in record.members.indices { record.members[index].launch = launch }
+        })
         for index in seen.members.indices { seen.members[index].release = MemberRelease(release) }
         return seen
+    }
+
+    /// The members serve in Pods whose agents cannot decode the operator's requests.
+    private func inOldPods() -> Observation {
+        var seen = running("<0.6.0")
+        let absence = UnavailableReason("it is too old", isTransient: false, cause: .podCannotRun)
+        for index in seen.members.indices {
+            seen.members[index].hasOldAgent = true
+            seen.members[index].process = .unreachable
+            seen.members[index].directory = .unreachable(absence)
+        }
+        return seen
+    }
+
+    private func idle(_ member: inout MemberObservation) {
+        (member.probe, member.receivesClients) = (Probe(.unreachable), false)
     }
 
     private func report(_ seen: Observation) -> ClusterStatus {
@@ -27,187 +44,113 @@ import Testing
         return seen
     }
 
-    /// What `rollout status` concludes once the operator has accepted the observed spec.
-    private func progress(_ observed: Observation) -> RolloutProgress {
-        let spec = observed.spec
-        let seen = observed.with(record: { $0.accepted.spec = spec })
-        var current = report(seen)
-        current.observedGeneration = seen.known.accepted.metadata.generation
-        return RolloutProgress(seen.known, current, isCurrent: true)
-    }
-
-    private func lost(_ release: String) -> Observation {
-        var seen = restoring(running(release)).lost(1).lost(2)
-        (seen.memberList, seen.quorumLostSince) = (nil, .zero)
-        return seen.with(0) { $0.probe.verdict = .noLeader }
-    }
-
     @Test(arguments: [
-        ("0.4.0", true), ("0.4.9", true), ("<0.4.0", true), ("0.5.0", false), ("<0.6.0", false),
-        ("0.10.0", false), ("1.0.0", false),
+        ("0.4.0", true), ("0.5.9", true), ("<0.6.0", true), ("0.6.0", false), ("0.10.0", false),
+        ("1.0.0", false),
     ])
-    func `the floor is 0.5.0`(text: String, isBelow: Bool) throws {
+    func `the floor is 0.6.0`(text: String, isBelow: Bool) throws {
         let release = try #require(MemberRelease(text))
         #expect(release.isBelowFloor == isBelow)
         #expect(release.description == text)
     }
 
-    @Test func `a cluster below the floor is Ready, and shows its release and the upgrade step`() {
-        let status = report(running("0.4.0"))
-        #expect(status.condition(.ready)?.status == .true)
-        #expect(status.members.map(\.release?.description) == ["0.4.0", "0.4.0", "0.4.0"])
-        #expect(status.warnings?.contains { $0.hasSuffix(Self.restart) } == true)
-        #expect(report(running("0.5.0")).warnings?.isEmpty != false)
-    }
-
-    @Test func `a cluster below the floor starts, and rolls out while its restore is refused`() {
-        let launch = MemberLaunchConfig(program: "old", sha256: "old", arguments: [])
-        func configured(_ seen: Observation) -> Observation {
-            seen.with { for index in 0..<3 { $0.members[index].launch = launch } }
-        }
-        let stopped = configured(
-            running("0.4.0", Orders.cluster(Orders.record(.serving), running: false))
-        )
-        #expect(plan(stopped).steps.contains(.start(member: "orders-0", as: .existing)))
-        var seen = restoring(configured(running("0.4.0")))
-        seen.spec.restartedAt = "now"
-        guard case .beginRollout? = plan(seen).steps.first else {
-            Issue.record("\(plan(seen))")
-            return
-        }
-    }
-
-    @Test func `a restore is refused with the step that upgrades this cluster`() {
-        #expect(!plan(restoring(running("0.5.0"))).steps.isEmpty)
-        func refusal(_ change: (inout Observation) -> Void) -> String {
-            var seen = restoring(running("0.4.0"))
-            change(&seen)
-            return plan(seen).notes.first { $0.reason == .restoreFailed }?.message ?? ""
-        }
-        #expect(plan(restoring(running("0.4.0"))).steps.isEmpty)
-        let pending = "the restore will run after the upgrade unless spec.restore is removed"
-        #expect(refusal { _ in }.hasSuffix("before 0.5.0; \(pending); \(Self.restart)"))
-        #expect(refusal { $0.spec.image = "old" }.contains("to upgrade, set spec.image"))
-        #expect(refusal { $0.spec.replicas = 0 }.contains("raise spec.replicas, then run"))
-        let down = refusal { $0 = $0.with { $0.want(.down) } }
-        #expect(down.contains("run `etcd-operator up orders`, then run"))
-    }
-
-    @Test func `without a quorum, the advice is a new cluster and never a rollout`() {
-        var current = lost("0.5.0")
-        current.spec.restore = nil
-        #expect(plan(current).steps == [.rebuild(.beginRecovery)])
-        let refused = plan(lost("0.4.0"))
-        #expect(refused.steps.isEmpty && refused.blockedBy == .quorumLost)
-        #expect(refused.reason.contains("restore NEW --from-file"))
-        #expect(refused.notes.allSatisfy { !$0.message.contains("rollout restart") })
-    }
-
-    @Test func `without a quorum, backups are advised only if the cluster has a store`() {
-        var seen = lost("0.4.0")
-        #expect(!plan(seen).reason.contains("spec.restore.from.cluster"))
-        seen.spec.backup.store.folder = "/backups"
-        #expect(plan(seen).reason.contains("spec.restore.from.cluster: default/orders"))
-    }
-
-    @Test func `the restore command refuses a cluster below the floor, and names the way out`() {
-        func obstacle(_ seen: Observation) -> String? {
-            seen.known.floorObstacleToRestore(report(seen))
-        }
-        #expect(obstacle(running("0.5.0")) == nil)
-        #expect(obstacle(running("0.4.0"))?.hasSuffix("before 0.5.0; \(Self.restart)") == true)
-        #expect(obstacle(lost("0.4.0"))?.contains("restore NEW --from-file") == true)
-        #expect(running("0.4.0").known.floorObstacleToRestore(nil) == nil)
-    }
-
-    @Test func `rollout status waits for the upgrade that a pending restore needs`() {
-        func refusal(_ seen: Observation) -> RolloutProgress {
-            .failed(report(seen).condition(.ready)?.message ?? "")
-        }
-        var seen = restoring(running("0.4.0"))
-        #expect(progress(seen) == refusal(seen))
-        seen.spec.restartedAt = "now"
-        #expect(progress(seen) == .waiting("restore back will run once the members are upgraded"))
-        let restarted = seen.with(record: { $0.applied.spec.restartedAt = "now" })
-        #expect(progress(restarted) == refusal(restarted))
-        var leaderless = lost("0.4.0")
-        leaderless.spec.restartedAt = "now"
-        #expect(progress(leaderless) == refusal(leaderless))
-    }
-
-    @Test func `rollout status ends at a lost quorum that needs a user`() throws {
-        var seen = lost("0.4.0")
-        (seen.spec.restore, seen.prepared) = (nil, nil)
+    @Test func `the cluster is Available, and Stalled with both ways out`() throws {
+        var seen = running("0.5.0")
         let stall = try #require(report(seen).condition(.stalled))
-        #expect(stall.message.hasSuffix("Troubleshooting.md#members-are-too-old"))
-        #expect(progress(seen) == .stalled(stall.message))
+        #expect(report(seen).condition(.available)?.status == .true)
+        #expect(stall.reason == "ReleaseTooOld")
+        #expect(plan(seen).reason.hasPrefix("orders-0, orders-1, orders-2 run a release before"))
+        let step = "go back to release 0.6.0 of the operator and "
+        #expect(stall.message.contains(step + "run `etcd-operator rollout restart orders`"))
+        #expect(stall.message.contains("restore a snapshot file or a member's data directory"))
+        (seen.spec.image, seen.spec.backup.store.folder) = ("old", "/backups")
+        #expect(plan(seen).reason.contains(step + "update spec.image"))
+        #expect(plan(seen).reason.contains("restore this one's backups, a snapshot file"))
     }
 
-    @Test func `rollout status ends at ReleaseTooOld, unless an upgrade is pending`() throws {
-        var seen = running("<0.4.0")
-        (seen.spec.auth.enabled, seen.auth) = (true, AuthObservation(isEnabled: false))
-        let stall = try #require(report(seen).condition(.stalled))
-        #expect(progress(seen) == .stalled(stall.message))
-        seen.spec.restartedAt = "now"
-        #expect(progress(seen) == .waiting("waiting for the members to be upgraded"))
+    @Test(arguments: ["restart", "scale", "authenticate", "restore", "replace", "recover"])
+    func `nothing changes that would at the floor`(change: String) {
+        func changed(_ release: String) -> Observation {
+            var seen = running(release)
+            switch change {
+            case "restart": seen.spec.restartedAt = "now"
+            case "scale": seen.spec.replicas = 5
+            case "authenticate":
+                (seen.spec.auth.enabled, seen.auth) = (true, AuthObservation(isEnabled: false))
+            case "restore": seen = restoring(seen)
+            case "replace": seen = seen.lost(2)
+            default:
+                seen = seen.lost(1).lost(2).with(0) { $0.probe.verdict = .noLeader }
+                (seen.memberList, seen.quorumLostSince) = (nil, .zero)
+            }
+            return seen
+        }
+        #expect(!plan(changed("0.6.0")).steps.isEmpty)
+        let held = plan(changed("0.5.0"))
+        #expect(held.steps.isEmpty && held.blockedBy == .releaseTooOld)
     }
 
-    @Test func `a restore that had stopped members below the floor is canceled`() {
+    @Test func `backups go on, but users are not changed`() {
+        let seen = running("0.5.0")
+        #expect(seen.obstacle(to: .backups) == nil)
+        #expect(seen.obstacle(to: .users)?.reason == .releaseTooOld)
+    }
+
+    @Test func `a pending restore is named, and the restore command has the same refusal`() {
+        let seen = restoring(running("0.5.0"))
+        #expect(plan(seen).reason.contains("restore back will run after the upgrade"))
+        #expect(report(seen).floorRefusal == plan(seen).reason)
+        #expect(report(running("0.6.0")).floorRefusal == nil)
+    }
+
+    @Test func `rollout status ends with the step`() throws {
+        let seen = running("0.5.0")
+        var current = report(seen)
+        current.observedGeneration = seen.known.accepted.metadata.generation
+        let stall = try #require(current.condition(.stalled))
+        #expect(RolloutProgress(seen.known, current, isCurrent: true) == .stalled(stall.message))
+    }
+
+    @Test func `a member that has stopped is started, and the cluster can be stopped`() {
+        var seen = running("0.5.0")
+        let exited = seen.with(1) { ($0.process, $0.probe) = (.none, Probe(.exited)) }
+        #expect(plan(exited).steps == [.start(member: "orders-1", as: .existing)])
+        seen.spec.replicas = 0
+        #expect(plan(seen).steps == [.stop(members: ["orders-1", "orders-2"])])
+    }
+
+    @Test func `an old member that has lost its data holds nothing up`() {
+        let seen = running("0.6.0").lost(2)
+        let mixed = seen.with(2) { $0.release = .unreported }
+        #expect(!plan(mixed).steps.isEmpty && plan(mixed).steps == plan(seen).steps)
+    }
+
+    @Test func `a recovery that has begun goes on`() {
         var recovery = Recovery(why: "restoring", at: Orders.now.wall)
         let seen = restoring(Orders.healthy())
         recovery.restore = seen.prepared
         let switching = seen.with { $0.beginRecovery(recovery, voters: []) }
-        #expect(plan(running("0.4.0", switching)).steps == [.rebuild(.cancelRecovery)])
-        #expect(plan(running("0.5.0", switching)).steps != [.rebuild(.cancelRecovery)])
+        let steps = plan(running("0.5.0", switching)).steps
+        #expect(!steps.isEmpty && steps == plan(running("0.6.0", switching)).steps)
     }
 
-    @Test func `authentication is not turned on below the floor, but can be turned off`() {
-        var seen = running("<0.4.0")
-        (seen.spec.auth.enabled, seen.auth) = (true, AuthObservation(isEnabled: false))
+    @Test func `an old Pod is renewed only once its member neither responds nor is ready`() {
+        let seen = inOldPods()
+        #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .releaseTooOld)
+        #expect(plan(seen.with(1) { $0.probe = Probe(.unreachable) }).steps.isEmpty)
+        #expect(plan(seen.with(1) { $0.receivesClients = false }).steps.isEmpty)
+        #expect(plan(seen.with(1, idle)).steps == [.renewPod(member: "orders-1")])
+    }
+
+    @Test func `an old Pod that an update has created is left to the rollback`() {
+        let next = MemberLaunchConfig(program: "older", sha256: "older", arguments: [])
+        let seen = inOldPods().with(1, idle).with(record: { $0.members[1].next = next })
         #expect(plan(seen).steps.isEmpty)
-        #expect(report(seen).condition(.stalled)?.reason == "ReleaseTooOld")
-        #expect(plan(running("0.5.0", seen)).steps == [.enableAuthentication])
-        (seen.spec.auth.enabled, seen.auth) = (false, AuthObservation(isEnabled: true))
-        #expect(plan(seen).steps == [.disableAuthentication])
     }
 
-    @Test(arguments: [
-        ("<0.4.0", true, true), ("0.4.0", true, true), ("0.5.0", false, false),
-        ("<0.6.0", true, false), ("<0.6.0", false, true),
-    ])
-    func `a new member gets no program that may skip authentication`(
-        release: String,
-        trustsUnreported: Bool,
-        isUnfit: Bool
-    ) {
-        var seen = running(release, Orders.joining())
-            .with { $0.defaults.trustsUnreportedImages = trustsUnreported }
-        seen.spec.replicas = 4
-        seen.memberList?.entries.removeLast()
-        seen = seen.verified
-        #expect(seen.view.joinsWithCurrentProgram == isUnfit)
-        #expect(plan(seen).steps == [.addLearner(member: "orders-3")])
-        seen.spec.image = "old"
-        seen = seen.with { $0.applied.spec.image = "old" }
-        #expect(plan(seen).steps.isEmpty == isUnfit)
-        #expect(plan(seen).notes.contains { $0.reason == .releaseTooOld } == isUnfit)
-        let isCertain = plan(seen).notes.contains { $0.message.contains("spec.image is of a") }
-        #expect(isCertain == (release == "<0.4.0"))
-    }
-
-    @Test func `a new cluster and a standby wait for a newer spec.image`() {
-        var record = Orders.record(.planned, launched: false)
-        record.applied.spec.image = "old"
-        var new = running("<0.4.0", Orders.cluster(record, directory: .empty, running: false))
-        new.spec.image = "old"
-        #expect(plan(new).blockedBy == .releaseTooOld)
-        record.members.removeLast(2)
-        record.activity = .rebuilding(.standby(nil))
-        var standby = running("<0.4.0", Orders.cluster(record, directory: .empty, running: false))
-        (standby.spec.image, standby.spec.standby) = ("old", ClusterSpec.Standby())
-        #expect(plan(standby).blockedBy == .releaseTooOld)
-        #expect(plan(standby).reason.contains("set spec.image"))
-        standby.spec.image = "new"
-        #expect(plan(standby).steps == [.allocate(members: 1)])
+    @Test func `a stop renews the old Pods, and the leader's last`() {
+        var seen = inOldPods()
+        seen.spec.replicas = 0
+        #expect(plan(seen).steps == [.renewPod(member: "orders-1")])
     }
 }

@@ -27,20 +27,16 @@ import Testing
         return remedy.refusal(in: seen) == nil
     }
 
-    @Test func `advice to upgrade must start a stopped cluster, and edit a pinned image`() {
-        let restart = Remedy.upgradeMembers(isPinned: false, isScaledDown: false, isDown: false)
+    @Test func `advice to upgrade must edit a pinned image`() {
+        let restart = Remedy.upgradeMembers(isPinned: false, hasStore: false)
         #expect(accepts(restart))
         #expect(!accepts(restart) { _, spec in spec.image = "old" })
-        #expect(!accepts(restart) { _, spec in spec.replicas = 0 })
-        #expect(!accepts(restart) { record, _ in record.want(.down) })
-        let start = Remedy.upgradeMembers(isPinned: false, isScaledDown: false, isDown: true)
-        #expect(accepts(start) { record, _ in record.want(.down) })
     }
 
     @Test(arguments: [
         Remedy.takeOverOrDeleteCluster, .takeOverFromOtherCluster, .deleteDamagedBackup("full-1"),
         .deleteUnencryptedBackups, .deleteBackupsOfEarlierCluster(uid: "earlier"),
-        .restoreIntoNewCluster(hasStore: true),
+        .upgradeMembers(isPinned: false, hasStore: true),
     ])
     func `advice about backups needs a backup store`(remedy: Remedy) {
         #expect(accepts(remedy))

@@ -42,7 +42,7 @@ import Testing
             ("missesSpecEdits", "convergence"), ("keepsOldUsers", "right access"),
             ("ignoresReadiness", "the operator judges through the Service"),
             ("holdsRevertInPods", "convergence"),
-            ("ignoresFloor", "no member is built or joins below the floor"),
+            ("ignoresFloor", "below the floor, members only stop and start"),
             ("dropsRetainedVolumes", "no write that still exists is given up unasked"),
         ] as [(String, String)]
     )

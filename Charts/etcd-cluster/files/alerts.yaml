@@ -245,13 +245,26 @@ groups:
           runbook_url: Troubleshooting.md#a-majority-is-lost
 
       - alert: EtcdReconcileBlocked
-        expr: max by (site, namespace, cluster, reason) (etcd_operator_blocked{reason!="Paused"})
+        expr: |
+          max by (site, namespace, cluster, reason) (
+            etcd_operator_blocked{reason!~"Paused|ReleaseTooOld"}
+          )
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: >-
             {{ $labels.namespace }}/{{ $labels.cluster }} is blocked by {{ $labels.reason }}.
           runbook_url: Troubleshooting.md#the-operator-is-blocked
+
+      - alert: EtcdReleaseTooOld
+        expr: max by (site, namespace, cluster) (etcd_operator_blocked{reason="ReleaseTooOld"})
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.namespace }}/{{ $labels.cluster }} is not healed, because its members are too
+            old. Go back one release of the operator, and run rollout restart or update spec.image.
+          runbook_url: Troubleshooting.md#members-are-too-old
 
       - alert: EtcdDegraded
         expr: |

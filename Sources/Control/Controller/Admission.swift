@@ -41,21 +41,6 @@ package struct Admission: Sendable {
                 transition.program = .unusable(error.description)
             }
         }
-        var problems = EtcdCluster.schema.problems(of: transition)
-        // Agents get the record, and one below the floor may be unable to decode a newer version.
-        let outdated = reported.filter { $0.release?.isBelowFloor == true }.map(\.name)
-        if record.isOnKubernetes, !outdated.isEmpty, let version = wanted.embeddedVersion,
-            version > .oldestEmbedded, version != old.embeddedVersion,
-            version != record.applied.spec.embeddedVersion
-        {
-            let message = Remedy.upgrade(record, old).appended(
-                to: "cannot be raised while \(belowFloor(outdated)); undo this change",
-                for: record.cluster,
-                onKubernetes: true
-            )
-            let path = "spec.engine.embedded.compatibility"
-            problems.append(SpecProblem(severity: .error, path: path, message: message, mark: nil))
-        }
-        return problems
+        return EtcdCluster.schema.problems(of: transition)
     }
 }

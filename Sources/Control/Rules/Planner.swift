@@ -23,6 +23,8 @@ package struct Planner {
         { $0.delete(&$1) },
         // Before a restore or a recovery, which would also start members.
         { $0.holdReplacedSource(&$1) },
+        { cluster, _ in cluster.renewIdlePods() },
+        { $0.holdBelowFloor(&$1) },
         { cluster, _ in cluster.releaseSeedsForMembers() },
         { cluster, _ in cluster.dropPlannedMember() },
         { cluster, _ in cluster.makeRoom() },

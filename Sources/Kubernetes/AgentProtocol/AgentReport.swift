@@ -54,23 +54,13 @@ package struct AgentReport: Sendable, Codable {
     /// The record revision of the newest command; nil if the volume is not this cluster's.
     package var revision: UInt64?
     package var certificates: CertificateFiles
-    /// The release of the agent, and of the `etcd-member` in its image. Absent before 0.6.0.
+    /// The release of the agent, and of the `etcd-member` in its image.
     package var reportedRelease: MemberRelease?
-    /// Absent only below the floor.
-    package var writesUsers: Bool? = true
-    // An operator of 0.5.0 refuses rebuilds without these, and without `writesUsers`.
-    private var buildsSeedsTogether: Bool? = true
-    private var canLeaveService: Bool? = true
-    private var revokesLeases: Bool? = true
 
     package init(cursor: Cursor, volume: VolumeObservation, certificates: CertificateFiles) {
         self.cursor = cursor
         self.volume = volume
         self.certificates = certificates
-    }
-
-    package var release: MemberRelease {
-        reportedRelease ?? (writesUsers == true ? .unreportedByAgent : .unreported)
     }
 
     /// - Parameter now: When the report arrived, on the operator's monotonic clock.
@@ -81,7 +71,7 @@ package struct AgentReport: Sendable, Codable {
         } else if let foreignProcess {
             observed.state = .foreign(foreignProcess)
         }
-        observed.release = release
+        observed.release = reportedRelease
         if let killedAge { observed.killedAt = now - killedAge }
         return observed
     }

@@ -9,7 +9,7 @@ package struct MemberImages: Hashable, Sendable {
     }
 
     /// Holds the agent and the embedded member.
-    package let agent: String
+    package var agent: String
     /// Nil for the embedded engine.
     package let etcd: Etcd?
 

@@ -183,10 +183,6 @@ package final class KubernetesSimulation {
         guard let record = world.record else { return reason == .bootstrapRefused }
         let reasons: [Reason] = [.everythingLost, .quorumLost, .bootstrapRefused]
         guard reasons.contains(reason) else { return false }
-        if case .restoreIntoNewCluster? = world.stalledWait?.remedy {
-            let intact = record.voters.count { world.volume(of: $0.name)?.hasData == true }
-            return world.outdatedImage != nil && intact <= record.voters.count / 2
-        }
         return !record.voters.contains { world.volume(of: $0.name)?.hasData == true }
     }
 }

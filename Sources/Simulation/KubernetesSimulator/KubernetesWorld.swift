@@ -44,9 +44,10 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     /// When another operator can have the Lease.
     var leaseFreeAt = 0
     private var operatorCount = 0
-    /// The image that is below the floor, once the operator has been upgraded from it.
+    private var isUpgraded = false
+    /// The image that is below the floor of the operator that is installed.
     private(set) var outdatedImage: String?
-    var operatorImage: String { outdatedImage == nil ? Self.firstImage : "etcd-operator:upgraded" }
+    var operatorImage: String { isUpgraded ? "etcd-operator:upgraded" : Self.firstImage }
 
     var faultEnds: [Fault: Int] = [:]
     /// Set while `Fault.lostSeed` waits for one of several seeds to be built.
@@ -126,11 +127,16 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var activeOperator: OperatorProcess? { operators.first { !$0.isDeposed } }
 
     private func upgradeOperator() {
-        guard options.startsBelowFloor, outdatedImage == nil, record?.activity == .serving else {
-            return
-        }
-        outdatedImage = Self.firstImage
+        guard options.startsBelowFloor, !isUpgraded, record?.activity == .serving else { return }
+        (isUpgraded, outdatedImage) = (true, Self.firstImage)
         for process in operators { process.kill("because it is upgraded") }
+    }
+
+    /// Installs an operator that still works with the first image.
+    func goBackOneRelease() {
+        guard outdatedImage != nil else { return }
+        outdatedImage = nil
+        for process in operators { process.kill("because the user goes back one release") }
     }
 
     private func electOperator() {

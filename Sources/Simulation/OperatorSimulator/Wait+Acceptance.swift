@@ -25,16 +25,10 @@ extension Remedy {
             return record.member(name)?.id?.description == id ? nil : "\(id) is not \(name)'s ID"
         case .stopMember(let name, _):
             return record.member(name) == nil ? "there is no member \(name)" : nil
-        case .upgradeMembers(let isPinned, let isScaledDown, let isDown):
+        case .upgradeMembers(let isPinned, let hasStore):
             if !isPinned, spec.image != nil { return "a restart keeps spec.image" }
-            let staysStopped =
-                record.desired == .down && !isDown
-                || spec.replicas == 0 && record.activity.hasStarted && !isScaledDown
-            return staysStopped ? "a stopped cluster does not roll out" : nil
-        case .restoreIntoNewCluster(let hasStore): return hasStore ? lackOfStore : nil
-        case .restoreOrRecreate(.some):
-            let floor = record.activity.hasBootstrapped ? seen.floorViolation : nil
-            return record.obstacleToRestore ?? floor
+            return hasStore ? lackOfStore : nil
+        case .restoreOrRecreate(.some): return record.obstacleToRestore ?? seen.floorViolation
         case .takeOverOrDeleteCluster, .takeOverFromOtherCluster:
             return record.activity.hasBootstrapped ? lackOfStore : "the cluster has never served"
         case .deleteBackupsOfEarlierCluster(let uid):

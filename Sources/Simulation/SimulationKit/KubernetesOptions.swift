@@ -92,7 +92,7 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
     case ignoresStranding
     /// A reverted setting waits for a healthy cluster.
     case holdsRevertInPods
-    /// The operator takes every agent for a current one.
+    /// The operator takes an agent below the floor for a silent one.
     case ignoresFloor
     /// A retained volume counts as destroyed.
     case dropsRetainedVolumes
@@ -106,7 +106,8 @@ package enum KubernetesBug: String, Sendable, CaseIterable {
         case .skipsEvictionHold: [.eviction, .settings]
         case .truncatesSnapshot: [.claimDeletion]
         case .missesSpecEdits, .staysInService: [.settings]
-        case .losesSafetyBackup, .ignoresFloor: [.restore]
+        case .losesSafetyBackup: [.restore]
+        case .ignoresFloor: [.settings]
         case .ignoresReadiness: [.badSidecar]
         case .ignoresStranding: [.nodePool]
         case .holdsRevertInPods: [.harmfulFlag]

@@ -99,7 +99,7 @@ private struct RestoreRun {
         guard options.prefixes.isEmpty else { return nil }
         // An unreadable status must not prevent a restore; the operator repeats the check.
         let status: ClusterStatus? = try? served.status()
-        return record.floorObstacleToRestore(status)
+        return status?.floorRefusal
     }
 
     private func newRequest(for served: KubernetesCluster) throws -> ClusterSpec.Restore {

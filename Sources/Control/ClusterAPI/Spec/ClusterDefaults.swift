@@ -27,8 +27,6 @@ package struct ClusterDefaults: Hashable, Sendable {
     package var leavesAmbientMesh = true
     /// `spec.pod.securityContext: {}` drops the default IDs, instead of counting as absent.
     package var honorsEmptySecurityContext = true
-    /// A new member may get the others' image although its agent does not report a release.
-    package var trustsUnreportedImages = true
     /// An empty `spec.backup.schedule`, or continuous backup that is off, is a user's choice. The
     /// CRD of 0.5.0 has filled both into its objects.
     package var trustsStatedBackups = true

@@ -1,32 +1,26 @@
-/// The release of this project that a member's binary or image is from: `0.6.0`, or `<0.6.0` if
-/// only a bound is known.
+/// The release of this project that a member's binary or image is from, such as `0.6.0`.
 package struct MemberRelease: Hashable, Sendable, CustomStringConvertible {
-    private let number: EtcdVersion
-    /// The release is some release before `number`.
-    private let isBound: Bool
+    /// Nil for a release that does not report its number.
+    private let number: EtcdVersion?
 
-    /// The oldest release that the operator fully works with. Members below it still start, serve,
-    /// are backed up and can be upgraded.
-    package static let floor = MemberRelease(number: EtcdVersion(0, 5), isBound: false)
-    /// An `etcd-member` that does not print its release, or an agent without `writesUsers`.
-    package static let unreported = MemberRelease(number: EtcdVersion(0, 4), isBound: true)
-    /// An agent with `writesUsers` that does not report its release. It counts as above the floor.
-    package static let unreportedByAgent = MemberRelease(number: EtcdVersion(0, 6), isBound: true)
+    /// The oldest release whose members and agents the operator works with. Stored data has no
+    /// such limit.
+    package static let floor = EtcdVersion(0, 6)
+    /// Some release before the floor.
+    package static let unreported = MemberRelease(number: nil)
 
-    private init(number: EtcdVersion, isBound: Bool) {
-        (self.number, self.isBound) = (number, isBound)
-    }
+    private init(number: EtcdVersion?) { self.number = number }
 
     package init?(_ text: some StringProtocol) {
         guard let number = EtcdVersion(text.trimmingPrefix("<")) else { return nil }
-        self.init(number: number, isBound: text.hasPrefix("<"))
+        self.init(number: text.hasPrefix("<") ? nil : number)
     }
 
-    package var description: String { "\(isBound ? "<" : "")\(number)" }
+    package var description: String { number?.description ?? "<\(Self.floor)" }
 
-    package var isBelowFloor: Bool {
-        isBound ? number <= Self.floor.number : number < Self.floor.number
-    }
+    package var isBelowFloor: Bool { isBefore(Self.floor) }
+
+    package func isBefore(_ release: EtcdVersion) -> Bool { number.map { $0 < release } ?? true }
 }
 
 extension MemberRelease: Codable {

@@ -66,6 +66,9 @@ extension ClusterRecord {
 extension Observation {
     package func obstacle(to operation: Operation) -> Obstacle? {
         guard case .read(let record) = record else { return Activity.planned.obstacle }
+        if operation != .backups, operation != .shutdown, let what = floorViolation {
+            return (.releaseTooOld, what)
+        }
         return record.obstacle(to: operation, under: spec)
     }
 }

@@ -80,6 +80,8 @@ package struct MemberObservation: Hashable, Sendable {
     package var podFault: String?
     /// As last known; nil if it is unknown, and for upstream etcd without an agent.
     package var release: MemberRelease?
+    /// Its agent has just responded, and is below the floor.
+    package var hasOldAgent = false
     /// Nil where members have no PVCs.
     package var claim: PVCObservation?
     /// False if its host name has not resolved to its current address yet.

@@ -91,8 +91,6 @@ struct StoredDefaults: Codable {
             own.honorsEmptySecurityContext = objectDefaults != nil
             own.leavesAmbientMesh = objectDefaults ?? 0 >= 2
             own.trustsStatedBackups = objectDefaults ?? 0 >= 3
-            // Agents of 0.3.0 to 0.5.0 report alike. This key, from 0.4.0, rules the first out.
-            own.trustsUnreportedImages = expiresTimelines == true
         }
         record.defaults = own
     }

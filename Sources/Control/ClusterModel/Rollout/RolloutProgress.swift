@@ -22,15 +22,13 @@ package enum RolloutProgress: Hashable, Sendable {
         let restore = record.unfinishedRestore
         let failure = status.restore.flatMap { $0.phase == .failed ? $0 : nil }
         let ignored: [String] = record.spentRestoreWarning.map { [$0] } ?? []
-        let isUpgrading = record.hasPendingUpgrade && status.plan?.blockedBy == nil
-        let awaitsUpgrade = isUpgrading && status.floorViolation != nil
         // A cluster is Ready until its first member stops.
         let isStopping = record.accepted.spec.replicas == 0 && record.activity.permits(.shutdown)
         if status.observedGeneration < generation {
             self = unobserved
         } else if let failure, failure.id == restore {
             self = .failed("cannot start restore \(failure.id): \(failure.message)")
-        } else if restore != nil, reason == .restoreFailed, !awaitsUpgrade {
+        } else if restore != nil, reason == .restoreFailed {
             self = .failed(message)
         } else if reason == .rolloutHalted || reason == .restoreIgnored {
             self = .failed(message)
@@ -60,15 +58,11 @@ package enum RolloutProgress: Hashable, Sendable {
                 problems.append("\(Reason.backupFailing.rawValue): \(failing)")
             }
             self = .complete(generation: status.observedGeneration, problems: problems + ignored)
-        } else if let restore, reason == .restoreFailed {
-            self = .waiting("restore \(restore) will run once the members are upgraded")
         } else if record.rollout != nil || !record.members.allSatisfy(\.isVoter),
             let stall = status.condition(.stalled),
             stall.status == .true, status.plan?.blockedBy == stall.reason
         {
             self = .stalled(stall.message)
-        } else if isUpgrading, reason == .releaseTooOld {
-            self = .waiting("waiting for the members to be upgraded")
         } else if let stall = status.stallForUser(
             isRecovering: restore != nil || record.isRecoveryApproved
         ) {
@@ -86,17 +80,6 @@ package enum RolloutProgress: Hashable, Sendable {
 }
 
 extension ClusterRecord {
-    /// An accepted edit gives the members another binary, and its rollout has neither finished nor
-    /// halted.
-    fileprivate var hasPendingUpgrade: Bool {
-        let wanted = accepted.spec
-        guard desired == .up, wanted.replicas > 0 else { return false }
-        var last = applied.spec
-        if let rollout, rollout.halted != nil { last = rollout.target.spec }
-        if wanted.image != last.image { return true }
-        return wanted.image == nil && wanted.restartedAt != last.restartedAt
-    }
-
     /// The ID in `spec.restore`, until that restore has replaced the cluster's data.
     fileprivate var unfinishedRestore: String? {
         guard let id = accepted.spec.restore?.id, !activity.isStandby else { return nil }

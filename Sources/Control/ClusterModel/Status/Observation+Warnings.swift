@@ -23,7 +23,6 @@ extension Observation {
         if case .read(let record) = record, let removals = record.repeatedRemovals(at: now.wall) {
             warnings.append(removals)
         }
-        if let floorWarning { warnings.append(floorWarning) }
         if let storageClassWarning { warnings.append(storageClassWarning) }
         if let room = backups?.roomWarning { warnings.append(room) }
         warnings += leftoverWarnings

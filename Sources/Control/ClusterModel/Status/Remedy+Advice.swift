@@ -74,21 +74,13 @@ extension Remedy {
             "bring \(member) back, or if it is stopped and its data is lost for good, add \(id) "
                 + "to the annotation etcd-operator.dev/lost-members"
         case .replace(let member): "to give up on \(member), \(replace(member))"
-        case .upgradeMembers(let isPinned, let isScaledDown, let isDown):
-            "to upgrade, "
-                + (isDown ? "run `\(program) up \(cluster.argument)`, then " : "")
-                + (isScaledDown ? "raise spec.replicas, then " : "")
+        case .upgradeMembers(let isPinned, let hasStore):
+            "go back to release \(MemberRelease.floor) of the operator and "
                 + (isPinned
-                    ? "set spec.image to a newer release, or remove it"
-                    : "run `\(program) rollout restart \(cluster.argument)`")
-        case .restoreIntoNewCluster(hasStore: false):
-            "they cannot be upgraded without a quorum, and there is no backup store, so declare a "
-                + "new cluster and restore a surviving member's data into it "
-                + "(`\(program) restore NEW --from-file`)"
-        case .restoreIntoNewCluster:
-            "they cannot be upgraded without a quorum, so declare a new cluster that restores this "
-                + "one's backups (spec.restore.from.cluster: \(cluster)), or restore a surviving "
-                + "member's data into it (`\(program) restore NEW --from-file`)"
+                    ? "update spec.image" : "run `\(program) rollout restart \(cluster.argument)`")
+                + ", or declare a new cluster and restore "
+                + (hasStore ? "this one's backups, " : "")
+                + "a snapshot file or a member's data directory into it"
         case .investigate: "see `\(program) describe \(cluster.argument)` and the members' logs"
         case .approveRecovery(let id):
             "to recover the cluster from the most up-to-date surviving member, which may lose "

@@ -35,10 +35,8 @@ package enum Remedy: Hashable, Sendable, Codable {
     /// known.
     case declareLost(String, id: String)
     case replace(String)
-    /// Members are below the floor. Only a running cluster rolls out.
-    case upgradeMembers(isPinned: Bool, isScaledDown: Bool, isDown: Bool)
-    /// Members are below the floor, and have lost their quorum.
-    case restoreIntoNewCluster(hasStore: Bool)
+    /// Members are below the floor.
+    case upgradeMembers(isPinned: Bool, hasStore: Bool)
     /// Nothing more is known.
     case investigate
 
@@ -91,7 +89,7 @@ package enum Remedy: Hashable, Sendable, Codable {
             "an-edit-does-not-finish"
         case .revertSettings, .stopMember: "a-setting-keeps-members-from-serving"
         case .declareLost: "a-majority-is-unreachable"
-        case .upgradeMembers, .restoreIntoNewCluster: "members-are-too-old"
+        case .upgradeMembers: "members-are-too-old"
         case .replace: "a-member-is-unresponsive"
         case .approveRecovery, .recoverFromLearner, .recoverWithoutVoter, .restoreFromVoter,
             .restoreFromVoters, .removeVoter:

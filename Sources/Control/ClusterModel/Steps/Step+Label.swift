@@ -34,6 +34,8 @@ extension Step: CustomStringConvertible {
         case .start(let member, .existing): ("StartMember", .memberRestarted, "start \(member)")
         case .resetFailedStart(let member):
             ("ResetFailedStart", .startWithdrawn, "reset \(member) after its failed first start")
+        case .renewPod(let member):
+            ("RenewPod", .binaryReplaced, "give \(member) a Pod with the operator's image")
         case .markBootstrapped: ("CompleteBootstrap", .bootstrapped, "publish the endpoints")
         case .stop(let members):
             ("StopMembers", .membersStopping, "stop \(members.joined(separator: ", "))")
@@ -125,7 +127,7 @@ extension Step: CustomStringConvertible {
             .addLearner(let member), .recordLearner(let member, _), .promote(let member),
             .recordVoter(let member), .defragment(let member), .update(let member),
             .reconfigure(let member, _), .markUpdated(let member), .rollBack(let member, _),
-            .correctSettings(let member), .retirePod(let member),
+            .correctSettings(let member), .retirePod(let member), .renewPod(let member),
             .external(.defragment(let member)):
             member
         case .remove(let id): "\(id)"

@@ -23,6 +23,8 @@ package enum Step: Hashable, Sendable {
     case stop(members: [String])
     /// Stop one member, which a later plan starts again.
     case restart(member: String)
+    /// Give a member the operator's image, and delete its Pod, whose agent is below the floor.
+    case renewPod(member: String)
     case setDesiredState(ClusterRecord.Desired)
     indirect case setPlannedStop(PlannedStop?)
     /// Record where the stopped members' data ends, and export the changes after this revision.
@@ -104,7 +106,7 @@ package enum Step: Hashable, Sendable {
     /// It is complete only when a process has exited.
     package var endsProcess: Bool {
         switch self {
-        case .stop, .restart, .update, .correctSettings, .rollBack: true
+        case .stop, .restart, .update, .correctSettings, .rollBack, .renewPod: true
         default: false
         }
     }
@@ -140,7 +142,7 @@ package enum Step: Hashable, Sendable {
     package var isDisruptive: Bool {
         switch self {
         case .stop, .discard, .restart, .moveLeader, .remove, .trash, .defragment, .update,
-            .correctSettings, .rollBack, .retirePod, .external(.defragment):
+            .correctSettings, .rollBack, .retirePod, .renewPod, .external(.defragment):
             true
         case .purge, .allocate, .adopt, .rebuildRecord, .begin, .start, .resetFailedStart,
             .markBootstrapped, .setDesiredState, .markForRemoval, .cancelRemoval, .putAside,

@@ -16,7 +16,7 @@ extension Executor {
         throw OperatorError(.refused, why, at: "spec.engine.etcd.version")
     }
 
-    /// Pins the binary for new members, unless it is below the floor.
+    /// Pins the installed binary, unless it is below the floor.
     func pinCurrentBinary(for spec: ClusterSpec) async throws(OperatorError) -> PinnedBinary {
         let installed = programs.path(for: spec)
         let pinned = try programs.pin(installed)

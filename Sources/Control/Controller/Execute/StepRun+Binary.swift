@@ -6,7 +6,7 @@ extension StepRun {
     struct MemberBinary {
         /// As `BinaryStore` returned it.
         let reference: String
-        /// Set when the installed binary replaces a pinned one that is lost.
+        /// Set when the installed binary replaces a pinned one.
         var replacement: Replacement?
     }
 
@@ -17,10 +17,15 @@ extension StepRun {
     }
 
     /// The pinned binary of a member configuration. If that is lost, the installed binary is pinned
-    /// instead, provided that a rollout to it would be accepted.
+    /// instead, provided that a rollout to it would be accepted. So it is for one below the floor.
     func binary(for name: String, _ launch: MemberLaunchConfig) async throws(OperatorError)
         -> MemberBinary
     {
+        let own = PinnedBinary(program: launch.program, sha256: launch.sha256)
+        if launch.isEmbedded, await programs.release(of: own)?.isBelowFloor == true {
+            let why = "its binary is of a release before \(MemberRelease.floor)"
+            return try replacement(programs.currentPath(insteadOf: own), for: name, because: why)
+        }
         let lost: OperatorError
         do throws(OperatorError) {
             return MemberBinary(reference: try programs.path(of: launch, in: record))
@@ -43,14 +48,8 @@ extension StepRun {
                 obstacle = error.description
                 continue
             }
-            let source = programs.path(for: spec)
-            let pinned = try programs.pin(source)
             let why = "\(lost.place) is missing or corrupt"
-            let message = "started \(name) with \(source), because \(why)"
-            return MemberBinary(
-                reference: try programs.path(of: pinned, from: source),
-                replacement: Replacement(pinned: pinned, message: message)
-            )
+            return try replacement(programs.path(for: spec), for: name, because: why)
         }
         throw OperatorError(
             .binaryMissing,
@@ -60,6 +59,27 @@ extension StepRun {
             remedy: "install the version that \(name) last ran, or put the binary with SHA-256 "
                 + "\(launch.sha256) at this path"
         )
+    }
+
+    private func replacement(_ source: String, for name: String, because why: String)
+        throws(OperatorError) -> MemberBinary
+    {
+        let pinned = try programs.pin(source)
+        let message = "started \(name) with \(source), because \(why)"
+        return MemberBinary(
+            reference: try programs.path(of: pinned, from: source),
+            replacement: Replacement(pinned: pinned, message: message)
+        )
+    }
+
+    /// The record comes first, or upkeep would create the same Pod again.
+    func renewPod(of name: String) async throws(OperatorError) -> Outcome {
+        guard let launch = record.member(name)?.launch else { return .unchanged }
+        let old = PinnedBinary(program: launch.program, sha256: launch.sha256)
+        let current = try programs.pin(programs.currentPath(insteadOf: old))
+        try await changeMembers { $0.replaceBinary(old.sha256, with: current, of: name) }
+        _ = try await stop([name])
+        return .changed(from: old.program, to: current.program)
     }
 
     /// The etcd versions that the members last reported, or else the one in the member's database.

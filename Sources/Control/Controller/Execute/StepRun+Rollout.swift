@@ -4,7 +4,7 @@ import ClusterModel
 /// Steps that change the members' configurations. Each is saved before a member is stopped.
 extension StepRun {
     func beginRollout(to target: EtcdCluster) async throws(OperatorError) -> Outcome {
-        let pinned = try targetBinary(for: target)
+        let pinned = try await targetBinary(for: target)
         let version = await upstreamVersion(of: pinned, for: target.spec)
         let before = record.rollout?.target ?? record.applied
         try await checkNewMetricsPorts(for: target.spec)
@@ -111,12 +111,12 @@ extension StepRun {
 
     /// A rollout that neither changes the engine nor requests a restart keeps the binary, even if
     /// a newer one is installed (safety rule 35).
-    private func targetBinary(for target: EtcdCluster) throws(OperatorError) -> PinnedBinary {
+    private func targetBinary(for target: EtcdCluster) async throws(OperatorError) -> PinnedBinary {
         if let rollout = record.rollout, !target.spec.renewsProgram(of: rollout.target.spec) {
             return try rolloutBinary()
         }
-        return target.spec.renewsProgram(of: record.applied.spec)
-            ? try programs.pin(programs.path(for: target.spec)) : try appliedBinary()
+        guard target.spec.renewsProgram(of: record.applied.spec) else { return try appliedBinary() }
+        return try await executor.pinCurrentBinary(for: target.spec)
     }
 
     /// The binary that the members ran before the current rollout, if there is one.

@@ -95,16 +95,8 @@ extension StepRun {
             return .notYet("\(name) is not in the member list")
         }
         let view = ClusterView(record, seen)
-        var pinned = try view.joinsWithRollout ? rolloutBinary() : appliedBinary()
+        let pinned = try view.joinsWithRollout ? rolloutBinary() : appliedBinary()
         let spec = view.specForNewMembers
-        if view.joinsWithCurrentProgram {
-            var wanted = spec
-            wanted.image = seen.spec.image
-            let current = try await executor.pinCurrentBinary(for: wanted)
-            // A rollout would take the new member back to the old one, or replace it for ever.
-            record.replaceBinary(pinned.sha256, with: current, of: name)
-            pinned = current
-        }
         let launch = MemberLaunchConfig(
             program: pinned.program,
             sha256: pinned.sha256,

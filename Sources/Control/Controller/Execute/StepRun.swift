@@ -45,6 +45,7 @@ final class StepRun {
         case .stop(let names): return try await stop(names)
         // An unresponsive member is unlikely to use a longer grace period.
         case .restart(let name): return try await stop([name], gracePeriod: .seconds(3))
+        case .renewPod(let name): return try await renewPod(of: name)
 
         case .discard:
             let place = try await storage.discard(record)

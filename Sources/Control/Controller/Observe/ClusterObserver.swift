@@ -198,6 +198,7 @@ final class ClusterObserver {
             observed.processedBytes = volume.processedBytes
         }
         observed.release = await release(of: member, process, in: record)
+        observed.hasOldAgent = process.release?.isBelowFloor == true
         addUnmarkedDamage(to: &observed)
         return observed
     }

@@ -18,6 +18,9 @@ package protocol BinaryStore: Sendable {
     /// The release of a pinned `etcd-member`; nil if it cannot be run here, or is another program.
     func release(of pinned: PinnedBinary) async -> MemberRelease?
 
+    /// Where the operator's release of a program below the floor is installed.
+    func currentPath(insteadOf old: PinnedBinary) -> String
+
     /// Makes a copy of a binary that upgrades do not change.
     func pin(_ source: String) throws(OperatorError) -> PinnedBinary
 
@@ -28,6 +31,8 @@ package protocol BinaryStore: Sendable {
 
 extension BinaryStore {
     package func path(for spec: ClusterSpec) -> String { path(of: spec.engine) }
+
+    package func currentPath(insteadOf old: PinnedBinary) -> String { embeddedPath }
 
     /// For a runtime whose members report their release themselves.
     package func release(of pinned: PinnedBinary) async -> MemberRelease? { nil }

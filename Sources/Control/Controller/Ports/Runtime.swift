@@ -122,7 +122,7 @@ package struct ProcessObservation: Hashable, Sendable {
     package var podFault: String?
     /// False if its host name has not resolved to its current address yet.
     package var isNameResolved = true
-    /// As its agent reports it; nil without an agent that responds.
+    /// That of its agent; nil without one that responds.
     package var release: MemberRelease?
 
     package init(state: ProcessState, isStopping: Bool = false, killedAt: Duration? = nil) {

@@ -33,7 +33,9 @@ extension ClusterView {
         ].compactMap(\.self)
     }
 
-    private var mayRewind: Bool { permits(.backups) && voters.hasQuorum && !record.isExternal }
+    private var mayRewind: Bool {
+        permits(.backups) && voters.hasQuorum && !record.isExternal && seen.floorViolation == nil
+    }
 
     package var dueBackup: BackupJobRequest? {
         guard let backups = seen.backups, backups.underWay == nil, permits(.backups),

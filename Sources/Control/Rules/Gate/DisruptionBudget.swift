@@ -58,6 +58,7 @@ struct DisruptionBudget {
     private func refusal(of step: Step, because reason: String) -> Verdict? {
         switch step {
         case .stop(let names): require(names.allSatisfy { cluster.member($0).map(mayStop) == true })
+        case .renewPod(let name): judge(name) { require(!$0.observed.mayBeRunning || mayStop($0)) }
         case .discard: require(mayDiscard)
         case .trash(let name): judge(name) { require(mayTrash($0)) }
         case .restart(let name): judge(name) { refusal(toRestart: $0, because: reason) }

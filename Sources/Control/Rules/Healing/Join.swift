@@ -7,14 +7,6 @@ extension ClusterView {
         guard let list, voters.hasQuorum, let member = members.first(where: \.isJoining),
             findings.blocked[member.name] == nil
         else { return [] }
-        if awaitsNewerImage(member) {
-            let verb = member.observed.release == MemberRelease.unreported ? "is" : "may be"
-            let why =
-                "cannot add \(member.name): spec.image \(verb) of a release whose members skip "
-                + "authentication while they join"
-            noteUpgradeNeeded(why, &findings)
-            return []
-        }
         if member.lifecycle == .planned {
             // A learner that cannot start would keep any other from being added.
             return member.health == .unreachable ? [] : add(member, to: list, &findings)

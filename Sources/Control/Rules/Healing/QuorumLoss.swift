@@ -53,11 +53,6 @@ extension ClusterView {
             return repairConfiguration(findings) + [refuse(forUnknown: unknown, why, &findings)]
         }
         if let refusal = refuseToStopLastCopy(what, &findings) { return [refusal] }
-        if let old = seen.floorViolation {
-            let why = "\(what), and the cluster cannot be recovered while \(old)"
-            let reason: Reason = survivors.isEmpty ? .everythingLost : .quorumLost
-            return [findings.refuse(reason, why, advising: Remedy.newCluster(spec), seen)]
-        }
         if survivors.isEmpty { return [handleTotalLoss(what, &findings)] }
         let why = "\(what), and the remaining voters cannot form a quorum"
         return [beginRecovery(because: why, awaiting: returnOfData, &findings)]
@@ -128,10 +123,6 @@ extension ClusterView {
         }
         if let why = dataInUse { return findings.refuse(.foreignProcess, why) }
         if let refusal = refuseToStopLastCopy(what, &findings) { return refusal }
-        if let old = seen.floorViolation {
-            let why = "\(what), and the cluster cannot be moved while \(old)"
-            return findings.refuse(.quorumLost, why, advising: Remedy.newCluster(spec), seen)
-        }
         let effect = record.revokesLeases ? ", and revokes all leases" : ""
         let why = "\(what); a recovery moves the cluster to the new one\(effect)"
         return beginRecovery(because: why, awaiting: "the old address to return", &findings)

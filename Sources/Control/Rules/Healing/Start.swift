@@ -13,7 +13,7 @@ extension ClusterView {
 
     /// Starts every stopped member that has its data and whose backoff has expired. Starts disrupt
     /// nothing, so they share one plan.
-    private func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
+    func startStoppedMembers(_ findings: inout Findings) -> [Proposal] {
         var steps: [(step: Step, reason: String)] = []
         var backoffs: [(member: String, until: Duration)] = []
         for member in members where findings.blocked[member.name] == nil && shouldRun(member) {
@@ -95,7 +95,7 @@ extension ClusterView {
     }
 
     private func shouldRun(_ member: MemberView) -> Bool {
-        guard !member.isRunning, !hasLeft(member), !awaitsNewerImage(member) else { return false }
+        guard !member.isRunning, !hasLeft(member) else { return false }
         guard let departure = member.departure, departure.isFinal, departure.cause != .removed
         else { return true }
         // It is being replaced, but its removal needs a quorum, which may need its vote.

@@ -75,7 +75,6 @@ extension ClusterView {
         if let member = members.first(where: { $0.health == .unreachable }) {
             return [awaitReachable(member).during(.bootstrapping)]
         }
-        if let wait = awaitNewerPods(to: "bootstrap", &findings) { return [wait] }
         for member in members where !member.directory.isBlank || member.isRunning {
             let trace =
                 member.directory.isBlank

@@ -54,6 +54,10 @@ extension ClusterView {
     ) -> Proposal? {
         let running = members.filter(\.isStoppable)
         if running.isEmpty {
+            if let old = membersInOldPods.first(where: { !isLeader($0) }) ?? membersInOldPods.first
+            {
+                return .act(.renewPod(member: old.name), because: reason, phase)
+            }
             // An unreachable member may still be running.
             if let member = members.first(where: { $0.observed.process == .unreachable }) {
                 return awaitReachable(member).during(phase)

@@ -9,8 +9,6 @@ extension ClusterView {
             let auth = seen.auth, !auth.isLockedOut, auth.obstacle == nil, auth.failure == nil,
             let change = authChange, spec.auth.enabled == false || record.mayUsePasswords
         else { return [] }
-        // Members of the first release would go on serving every client.
-        if change.step == .enableAuthentication, seen.floorViolation != nil { return [] }
         return [.act(change.step, because: change.reason, .running)]
     }
 
@@ -49,11 +47,6 @@ extension ClusterView {
         let unchecked = auth.isEnabled == nil && !seen.serving.isEmpty
         guard let state = unchecked ? "authentication is not checked yet" : authChange?.reason
         else { return }
-        if authChange?.step == .enableAuthentication,
-            refuseBelowFloor(to: "turn authentication on", &findings) != nil
-        {
-            return
-        }
         let needsTLS = isWanted && !record.mayUsePasswords
         let wait: String? = needsTLS ? "waiting for all members to use only TLS" : auth.obstacle
         findings.note(.underway, .authenticationPending, state + (wait.map { "; \($0)" } ?? ""))

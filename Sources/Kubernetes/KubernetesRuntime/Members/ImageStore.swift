@@ -20,6 +20,13 @@ package struct ImageStore: BinaryStore {
         MemberImages(agent: spec.image ?? embeddedPath, engine: spec.engine).program
     }
 
+    /// Upstream etcd keeps its image.
+    package func currentPath(insteadOf old: PinnedBinary) -> String {
+        var images = MemberImages(program: old.program)
+        images.agent = embeddedPath
+        return images.program
+    }
+
     /// The operator cannot run an image. Each Pod checks that its etcd has the stated version.
     package func version(of source: String) async throws(OperatorError) -> EtcdVersion {
         guard let version = MemberImages(program: source).etcd?.version else {

@@ -49,6 +49,8 @@ final class MemberAgents: Sendable {
                 evidence.report = try await agent?.observe(record, exitsAfter: self[name].cursor)
             } catch {
                 evidence.agentError = error.description
+                // An agent below the floor cannot decode the request.
+                evidence.hasOldAgent = error.code == .usage
             }
         }
         // Check for a rollback here, because steps inspect a member and then send it a command.

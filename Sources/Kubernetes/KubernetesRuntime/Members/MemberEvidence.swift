@@ -32,6 +32,8 @@ package struct MemberEvidence: Sendable {
 
     package var report: AgentReport?
     package var agentError: String?
+    /// The agent has responded, but is below the floor.
+    package var hasOldAgent = false
     /// How long the agent has failed to respond while its container runs.
     package var silentFor = Duration.zero
     /// How long `isFenced` has held.
@@ -72,6 +74,7 @@ package struct MemberEvidence: Sendable {
         let isStopped = isProvenStopped || (isHibernating && pod == nil && readError == nil)
         var process = ProcessObservation(state: isStopped ? .none : .unreachable)
         process.receivesClients = readError != nil || pod?.isReady == true
+        if hasOldAgent { process.release = .unreported }
         return process
     }
 
@@ -148,6 +151,7 @@ package struct MemberEvidence: Sendable {
 
     /// The agent runs, but could not start the member.
     var isAgentUnusable: Bool {
+        if hasOldAgent { return true }
         if isIdle, case .unknown? = report?.volume.state { return true }
         return report == nil && readError == nil && silentFor >= Self.shortDelay
             && node?.isReady != false
@@ -229,6 +233,11 @@ package struct MemberEvidence: Sendable {
             if case .makeRoom = absence.remedy, obstacleFor < Self.shortDelay {
                 absence.remedy = .addCapacity
             }
+            return absence
+        }
+        if hasOldAgent {
+            var absence = Self.cannotRun("its image is of a release before \(MemberRelease.floor)")
+            absence.blamesConfiguration = true
             return absence
         }
         if let down = nodeAbsence { return down }

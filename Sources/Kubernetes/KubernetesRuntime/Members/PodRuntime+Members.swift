@@ -61,6 +61,7 @@ extension PodRuntime {
         gracePeriod: Duration
     ) async throws(OperatorError) -> String? {
         let evidence = agents[member].evidence
+        if evidence.hasOldAgent { return try await deletePod(of: member, evidence) }
         if evidence.report == nil, evidence.readError == nil {
             // Kubernetes itself stops a Pod that was deleted.
             guard let pod = evidence.pod, pod.container.hasStarted, !pod.isTerminating,
@@ -70,5 +71,21 @@ extension PodRuntime {
         // An unusable agent starts nothing, and must not write to files of another user.
         if evidence.isIdle, evidence.isAgentUnusable { return nil }
         return try await send(.stop(gracePeriod: gracePeriod), to: member).process
+    }
+
+    private func deletePod(of member: String, _ evidence: MemberEvidence)
+        async throws(OperatorError) -> String
+    {
+        guard evidence.claim?.isGoing == false else {
+            throw OperatorError(
+                .refused,
+                "cannot delete Pod \(member): its PVC is deleted, and the data would go with it",
+                remedy: "to give up that data, delete the Pod yourself"
+            )
+        }
+        var state = objectState(of: try currentRecord())
+        state.members[member] = ObjectState.Member(pod: evidence.pod, claim: evidence.claim)
+        try await applier.pursue(.stop(member: member), in: state).check()
+        return "Pod \(member)"
     }
 }

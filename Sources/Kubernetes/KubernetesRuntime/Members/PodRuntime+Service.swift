@@ -1,12 +1,11 @@
 import AgentProtocol
-import ClusterAPI
 import Controller
 
 extension PodRuntime {
     package func divertClients(from member: String, to others: [String]) async -> String? {
         let evidence = agents[member].evidence
         // Emptying the Service would only lengthen the outage.
-        guard evidence.report?.release.isBelowFloor == false,
+        guard evidence.report != nil,
             others.contains(where: { agents[$0].evidence.pod?.isReady == true })
         else { return nil }
         await context.logger.warnOnFailure("cannot take \(member) out of the client Service") {

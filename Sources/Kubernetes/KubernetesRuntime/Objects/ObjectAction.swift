@@ -9,6 +9,8 @@ package enum ObjectGoal: Hashable, Sendable {
     case rebuild
     /// The planner's step that starts a member.
     case start(member: String)
+    /// The planner's step that stops a member whose agent is below the floor.
+    case stop(member: String)
     /// The planner's step that trashes a removed member's data.
     case trash(member: String)
     /// The planner's step that releases a reserved seed, whose data may have been deleted.
@@ -21,7 +23,7 @@ package enum ObjectGoal: Hashable, Sendable {
     /// Whether this is a planner step, which `DisruptionBudget` has already admitted.
     var isAdmittedStep: Bool {
         switch self {
-        case .start, .trash, .releaseSeed, .purge: true
+        case .start, .stop, .trash, .releaseSeed, .purge: true
         case .upkeep, .rebuild, .deleteData: false
         }
     }

@@ -18,6 +18,7 @@ private func actions(for goal: ObjectGoal, in state: ObjectState) -> [ObjectActi
     case .upkeep: return state.upkeep()
     case .rebuild: return state.agentsForRebuild()
     case .start(let member): return state.podForStart(of: member)
+    case .stop(let member): return state.podForStop(of: member)
     case .trash(let member): return state.trash(member)
     case .releaseSeed(let seed, let isEmpty): return state.releaseSeed(seed, isEmpty: isEmpty)
     case .purge(let claim):
@@ -234,6 +235,11 @@ extension ObjectState {
             members[name]?.claim?.isGoing == false, isOutdated(pod, of: member, in: record)
         else { return [] }
         return [ObjectAction(.deletePod(pod), for: name, because: "its template has changed")]
+    }
+
+    fileprivate func podForStop(of name: String) -> [ObjectAction] {
+        guard let pod = members[name]?.pod else { return [] }
+        return [ObjectAction(.deletePod(pod), for: name, because: "its agent is too old")]
     }
 
     fileprivate func trash(_ name: String) -> [ObjectAction] {

@@ -60,12 +60,8 @@ struct PodReader: VolumeReader, PodPort {
     }
 
     private func absence(ofSeed seed: String) -> UnavailableReason? {
+        if isReachable(seed) { return nil }
         let known = agents[seed]
-        if isReachable(seed) {
-            // Its agent would keep leases and revoked users.
-            guard known.evidence.report?.release.isBelowFloor == true else { return nil }
-            return UnavailableReason(belowFloor([seed]), isTransient: false, cause: .podCannotRun)
-        }
         var absence = UnavailableReason(
             "\(seed), a member of the new cluster: \(known.absence.message)",
             isTransient: known.absence.isTransient,

@@ -44,7 +44,7 @@ struct RestoreRun {
         }
         // A damaged status must not prevent a restore; the operator repeats the check.
         let status: ClusterStatus? = try? directory.status()
-        if let obstacle = try directory.record()?.floorObstacleToRestore(status) {
+        if let obstacle = status?.floorRefusal {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
         var goal = options.goal

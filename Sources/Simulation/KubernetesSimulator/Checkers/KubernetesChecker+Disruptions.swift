@@ -46,7 +46,7 @@ extension KubernetesChecker {
             !container.isOriginal
                 && world.store.get(.pods, container.volume.member)?.isReady == true
         }
-        if container.isOriginal || container.isBelowFloor { return }
+        if container.isOriginal { return }
         guard isReady(container) else { return world.stage.count(.leftServiceFirst) }
         // Other faults can make a Pod's readiness stale, or exhaust the operator's bounded wait.
         let planned: [Fault] = [.settings, .replacement]

@@ -18,7 +18,7 @@ final class KubernetesChecker: @unchecked Sendable {  // because one thread driv
     static let access = "right access"
     static let readiness = "the operator judges through the Service"
     static let edits = "no edit makes a healthy cluster worse"
-    static let floor = "no member is built or joins below the floor"
+    static let floor = "below the floor, members only stop and start"
     static let absence = "no write that still exists is given up unasked"
     static let allNames = [
         service, access, readiness, edits, floor, absence,

@@ -58,9 +58,7 @@ extension SimulatedUser {
             guard let id = record.member(name)?.id else { return }
             world.stage.count(.stalledMemberReplaced)
             requestReplacement(of: id)
-        case .upgradeMembers(let isPinned, _, _): upgradeMembers(isPinned: isPinned)
-        // The world has one cluster.
-        case .restoreIntoNewCluster: return
+        case .upgradeMembers(let isPinned, _): upgradeMembers(isPinned: isPinned)
         // `declareLostMembers` handles lost members.
         // A full quota ends with the faults.
         case .declareLost, .raiseQuotaForRestore, .asStated, .investigate: return

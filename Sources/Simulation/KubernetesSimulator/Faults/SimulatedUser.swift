@@ -196,6 +196,7 @@ final class SimulatedUser {
 
     /// Takes the step that upgrades the members, once.
     func upgradeMembers(isPinned: Bool) {
+        world.goBackOneRelease()
         guard image == 0, restartedAt == nil else { return }
         world.note(.ask, "the user upgrades the members")
         world.stage.count(.upgradedAsAdvised)

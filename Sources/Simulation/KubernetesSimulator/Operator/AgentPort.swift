@@ -19,15 +19,19 @@ struct AgentPort: AgentConnection {
         _ record: ClusterRecord,
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport {
+        process.refusingAgents.remove(recipient.member)
         await process.delay()
         let container = try await connect()
+        if container.isBelowFloor {
+            _ = try agent(in: container)
+            process.refusingAgents.insert(recipient.member)
+            let code: OperatorError.Code = world.options.bug == .ignoresFloor ? .control : .usage
+            throw OperatorError(code, "the agent of \(recipient.member) cannot decode the request")
+        }
         let request = AgentRequest.Observe(to: recipient, record: record, cursor: cursor)
         var report = try await agent(in: container).observe(request)
         // Normally set by the agent's daemon, which is not simulated.
         report.isNameResolved = world.stage.now - container.startedAt >= 1_000_000
-        if container.isBelowFloor, world.options.bug != .ignoresFloor {
-            (report.reportedRelease, report.writesUsers) = (nil, nil)
-        }
         return report
     }
 
@@ -44,7 +48,6 @@ struct AgentPort: AgentConnection {
     ) async throws(OperatorError) -> AgentCommandResult {
         await process.delayMutation()
         let container = try await connect()
-        world.checker.operatorOrders(order, of: container)
         if case .leaveService = order,
             world.options.bug == .staysInService || world.options.bug == .skipsEvictionHold
         {

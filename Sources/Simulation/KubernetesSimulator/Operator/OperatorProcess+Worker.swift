@@ -117,6 +117,7 @@ extension OperatorProcess {
         if !isDead, !isDeposed {
             world.checker.access.operatorPlanned(plan, seen)
             world.checker.checkEdits(in: plan, seen)
+            world.checker.checkFloor(in: plan, seen, refusing: refusingAgents)
             RareSituations.count(plan, seen, in: world)
             world.waits = plan.waits(seen)
             if !seen.strandedMembers.isEmpty, plan.steps.contains(where: \.allocatesMember) {

@@ -17,6 +17,8 @@ final class OperatorProcess: @unchecked Sendable {  // because one thread drives
     private(set) var isDead = false
     /// Whether the operator has lost the Lease but not yet exited.
     private(set) var isDeposed = false
+    /// The members whose agents could not decode its last request.
+    var refusingAgents: Set<String> = []
     /// An `operatorCrash` or `deposedLeader` fault that fires after `mutations` more mutations.
     var pendingFault: (fault: Fault, mutations: Int)?
     var records: ConfigMapRecords?

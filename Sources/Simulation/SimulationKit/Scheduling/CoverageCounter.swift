@@ -237,8 +237,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case newMemberVolumeLost
     case newMemberKeptOldPod
     case newMemberHalfDropped
-    /// A member joined a cluster that has members below the floor.
-    case joinedAboveFloor
+    /// A member got the operator's image while another still ran one below the floor.
+    case podRenewedBelowFloor
     case upgradedAsAdvised
 
     // Counters of the sites world.

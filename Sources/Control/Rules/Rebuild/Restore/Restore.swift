@@ -10,14 +10,6 @@ extension ClusterView {
             findings.note(.unmet, .restoreFailed, message)
         }
         guard record.activity.hasBootstrapped, let wanted = wantedRestore else { return [] }
-        if let old = seen.floorViolation {
-            var why = "cannot start restore \(wanted.id): \(old)"
-            if case .upgradeMembers = upgradeRemedy, wanted.origin == .requested {
-                why += "; the restore will run after the upgrade unless spec.restore is removed"
-            }
-            noteUpgradeNeeded(why, as: .restoreFailed, &findings)
-            return []
-        }
         let known = findings.notes.count
         let proposals = advance(wanted, &findings)
         if wanted.origin == .requested {
@@ -120,8 +112,7 @@ extension ClusterView {
 
     /// A restore is wanted, and nothing shows that it cannot run.
     var isRestoreInEarnest: Bool {
-        guard let wanted = wantedRestore, seen.backupsBlocker == nil, seen.floorViolation == nil
-        else { return false }
+        guard let wanted = wantedRestore, seen.backupsBlocker == nil else { return false }
         if seen.seedAbsence?.cause == .podCannotRun { return false }
         // An edit may find the room, but it reaches the seeds only through the members.
         if hasGivenUpInVain, record.rollout != nil { return false }

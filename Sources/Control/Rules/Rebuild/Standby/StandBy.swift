@@ -41,8 +41,6 @@ extension ClusterView {
         }
         guard let standby = StandbyView(seen), SpecDifference.all(of: record, to: spec).isEmpty
         else { return [.act(.allocate(members: 1), because: "the spec changed", .standby)] }
-        // Its agent would ignore the users in the delta log, and keep the leases.
-        if let wait = awaitNewerPods(to: "stand by", &findings) { return [wait.during(.standby)] }
         noteProgress(&findings)
         return [follow(standby, &findings)]
     }

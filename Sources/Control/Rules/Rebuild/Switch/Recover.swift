@@ -63,8 +63,6 @@ extension ClusterView {
         // A new cluster that starts from a backup has nothing to return to.
         if recovery.restore != nil, !record.activity.hasBootstrapped { return nil }
         if let why = oldPodFailure(in: recovery) { return why }
-        // Without their Pods, the old members could not be upgraded. An edit corrects the seeds.
-        if recovery.room == nil, let why = seen.floorViolation { return why }
         if let restore = recovery.restore, restore.origin != .dataLoss {
             if spec.restore?.id != restore.id {
                 return "restore \(restore.id) was removed from spec.restore"
