@@ -10,25 +10,6 @@ import StorageDoubles
 import Testing
 
 @Suite struct AgentCodingTests {
-    private let recipient = AgentRequest.Recipient(member: "orders-0", podUID: "pod-1")
-
-    @Test
-    func `agent requests decode correctly when the cluster record's encoding is cached`() throws {
-        let encoder = RequestEncoder()
-        var record = AgentFixture.record()
-        for ordinal in [3, 3, 4] {
-            record.nextOrdinal = ordinal
-            let observe = AgentRequest.Observe(to: recipient, record: record, cursor: nil)
-            try expect(encoder.encode(observe), decodesAs: observe)
-            let serial = MemberCommand.Serial(epoch: 1, sequence: 2)
-            let sent = AgentRecord(copying: record)
-            for order in [MemberCommand.updateCopy(record: sent), .stamp(record: sent)] {
-                let request = AgentRequest.Execute(order, to: recipient, uid: "aa", serial: serial)
-                try expect(encoder.encode(request), decodesAs: request)
-            }
-        }
-    }
-
     @Test(arguments: [true, false])
     func `an agent's full volume report can be decoded as a summary with fewer fields`(
         hasCopy: Bool
@@ -41,21 +22,13 @@ import Testing
         #expect(summary == TraceSummary(report))
     }
 
-    @Test func `an agent of the last release decodes the record that is sent`() throws {
-        let record = AgentFixture.record()
-        let sent = JSON.encode(AgentRecord(copying: record), pretty: false)
-        let plain = JSON.encode(record, pretty: false)
-        let decoded = try JSON.decode(ClusterRecord.self, from: sent)
-        #expect(try decoded == JSON.decode(ClusterRecord.self, from: plain))
-    }
-
-    @Test func `an agent derives what an operator of the last release does not send`() throws {
-        let record = AgentFixture.record()
-        let decoded = try JSON.decode(AgentRecord.self, from: JSON.encode(record, pretty: false))
-        #expect(decoded.volumeIntent.isPlanned)
-        #expect(decoded.volumeOwners.map(\.name) == ["orders-0"])
-        let copy = try StateFile.decode(ClusterRecord.self, from: decoded.copy())
-        #expect(copy.activity == .bootstrapping)
+    /// An agent of 0.6.0 requires exactly these.
+    @Test func `an agent gets only the fields of the record that it uses`() throws {
+        let sent = try Object(json: JSON.encode(AgentRecord(AgentFixture.record()), pretty: false))
+        let keys = ["clusterID", "forAgent", "members", "name", "namespace", "uid"]
+        #expect(sent.fields.keys.sorted() == keys)
+        let member = try #require(sent["members"].items.first)
+        #expect(member.fields.keys.sorted() == ["hasLog", "id", "isVoter", "launched", "name"])
     }
 
     @Test func `an agent serves, keeps and returns a record that it cannot decode`() async throws {
@@ -104,10 +77,5 @@ import Testing
             var fields = encoder.container(keyedBy: Key.self)
             try fields.encode("migrating", forKey: .phase)
         }
-    }
-
-    private func expect(_ body: [UInt8], decodesAs request: some Encodable) throws {
-        let expected = try Object(json: JSON.encode(request, pretty: false))
-        #expect(try Object(json: body) == expected)
     }
 }

@@ -146,16 +146,42 @@ import Testing
             let reply = exchange["status"] == "200" ? route.response : OperatorError.self
             for (part, type) in [("request", route.request), ("response", reply)] {
                 let text = try #require(exchange[part].stringValue)
-                func lost(decoding form: String) throws -> [String] {
-                    try lostFields(of: parse(text), in: JSON.decode(type, from: form.utf8))
+                let decoded = try JSON.decode(type, from: text.utf8)
+                // Beside `forAgent`, the release sent more of the record than its agents read.
+                let hasAgentRecord = text.contains(#""forAgent""#)
+                let lost = try lostFields(of: parse(text), in: decoded).filter { path in
+                    let isUnread = hasAgentRecord && path.contains(".record.")
+                    return !isRetiredKey(path) && (!isUnread || path.contains(".forAgent"))
                 }
-                // An agent reads little of a record but `forAgent`. Without that, it reads all.
-                let derived = try lost(decoding: text).filter { $0.contains(".forAgent") }
-                let others = try lost(decoding: text.replacing(#""forAgent""#, with: #""unread""#))
-                    .filter { !$0.hasSuffix(".forAgent.copy") }
-                #expect(derived + others == [], "\(name) \(part)")
+                #expect(lost == [], "\(name) \(part)")
             }
         }
+    }
+
+    /// Its agents get them, and its operator sends them after a rollback.
+    @Test(arguments: ["seed", "promoteStandby"])
+    func `the previous release's commands that build a member are translated both ways`(
+        label: String
+    ) async throws {
+        let requests = try await read("messages.json", of: previousRelease).fields.values
+            .compactMap { $0["request"].stringValue }
+        let text = try #require(requests.first { $0.contains("\"order\":{\"\(label)\"") })
+        let request = try JSON.decode(AgentRequest.Execute.self, from: text.utf8)
+        let current = try request.order.current(for: request.recipient.member)
+        let (record, seeds): (ClusterRecord, [ClusterRecord.Member])
+        switch request.order {
+        case .seed(let member, _, _, _, let sent, _, let all, _):
+            (record, seeds) = (sent, all ?? [member])
+        case .promoteStandby(_, let sent, _, _): (record, seeds) = (sent, [])
+        default: throw Script.Malformed("\(label) is another command")
+        }
+        func sent(to release: String) throws -> Object {
+            let command = current.forAgent(of: MemberRelease(release), seeds: seeds, in: record)
+            return try Object(json: JSON.encode(command, pretty: false))
+        }
+        #expect(try sent(to: "0.6.0") == Object(json: JSON.encode(request.order, pretty: false)))
+        let (key, new) = try #require(try sent(to: "0.7.0").fields.first)
+        #expect(key != label && new["order", "record", "accepted"].isNull)
     }
 
     /// Otherwise the next rollout would restart members whose settings it does not change.
@@ -211,6 +237,14 @@ import Testing
             ".defaults.spec.engine.embedded", ".defaults.spec.tls",
         ]
         .contains(where: path.hasSuffix)
+    }
+
+    /// Only releases before the floor read these.
+    private func isRetiredKey(_ path: String) -> Bool {
+        [
+            ".writesUsers", ".buildsSeedsTogether", ".canLeaveService", ".revokesLeases",
+        ]
+        .contains(path)
     }
 
     private typealias Message = any (Codable & Sendable).Type

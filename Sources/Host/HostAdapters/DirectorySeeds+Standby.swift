@@ -1,4 +1,4 @@
-import Adapters
+package import Adapters
 import BackupJobs
 import ClusterAPI
 package import ClusterModel
@@ -169,24 +169,40 @@ extension DirectorySeeds {
         _ users: SeedUsers?,
         in record: ClusterRecord
     ) async throws(OperatorError) -> PromotedData {
-        let (cluster, path) = (record.withCopies.members, standbyPath(of: name))
-        guard let member = cluster.first(where: { $0.name == name }),
-            let found = try self.point(at: path), found.backup == point.backup,
-            cluster.count == 1 || found.revision == point.revision
+        try await promote(
+            NewMember(promoting: name, in: record),
+            by: StandbyPromotion(of: point, in: record),
+            users,
+            in: record,
+            copy: StateFile.encode(record.copyForVolumes)
+        )
+    }
+
+    /// - Parameter copy: The content of `record.json`.
+    package func promote(
+        _ member: NewMember,
+        by promotion: StandbyPromotion,
+        _ users: SeedUsers?,
+        in record: some VolumeRecord,
+        copy: [UInt8]
+    ) async throws(OperatorError) -> PromotedData {
+        let (point, path) = (promotion.point, standbyPath(of: member.name))
+        guard let found = try self.point(at: path), found.backup == point.backup,
+            member.cluster.count == 1 || found.revision == point.revision
         else {
             throw OperatorError(.state, "the standby's data has been replaced or lost", at: path)
         }
-        if member.launch?.isEmbedded == false { try checkSpace(forCopies: 1, of: path) }
+        if member.isEtcd { try checkSpace(forCopies: 1, of: path) }
         var staged = Recovery.SourceSnapshot(
             snapshot: String(path.dropFirst(directory.path.count + 1)) + "/store",
             hasHash: true,
             revision: point.revision,
-            bump: record.promotionBump(from: point)
+            bump: promotion.bump
         )
-        staged.revokesLeases = record.origin?.revokesLeases
+        staged.revokesLeases = promotion.revokesLeases
         // These are only for the status, and must not prevent a promotion.
         let traits = try? await tools.traits(of: path + "/store")
-        try await seed([member], of: cluster, from: staged, users, token: record.token, in: record)
+        try await seed([member], from: staged, users, in: record, copy: copy)
         try onDisk { () throws(DiskError) in try directory.disk.removeAll(path) }
         return PromotedData(leases: traits?.leases, accounts: traits?.accounts)
     }

@@ -1,4 +1,4 @@
-import Adapters
+package import Adapters
 import BackupJobs
 package import ClusterModel
 package import Controller
@@ -19,7 +19,9 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
         in record: ClusterRecord
     ) async throws(OperatorError) {
         if members.count > 1 { try checkSpace(forSeeds: members, from: snapshot) }
-        try await seed(members, of: members, from: snapshot, users, token: token, in: record)
+        let new = members.map { NewMember($0, of: members, token: token, in: record) }
+        let copy = StateFile.encode(record.copyForVolumes)
+        try await seed(new, from: snapshot, users, in: record, copy: copy)
     }
 
     /// The old members may be serving from the same disks.
@@ -43,32 +45,30 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
 
     /// Builds some members of a new cluster.
     ///
-    /// - Parameter cluster: All of its members.
+    /// - Parameter copy: The content of `record.json`.
     package func seed(
-        _ members: [ClusterRecord.Member],
-        of cluster: [ClusterRecord.Member],
+        _ members: [NewMember],
         from snapshot: Recovery.SourceSnapshot,
         _ users: SeedUsers?,
-        token: String,
-        in record: ClusterRecord
+        in record: some VolumeRecord,
+        copy: [UInt8]
     ) async throws(OperatorError) {
         var restores: [SeedParameters] = []
         defer { removeUsersFiles(of: restores) }
         for member in members {
             let files = directory.member(member.name)
             if let disk = member.disk { try files.create(on: disk, of: record) }
-            try files.stamp(record)
-            let auth = record.restoredAuth(of: member)
+            try volumes.stamp(member.name, in: record, copy: copy)
             var first = SeedParameters(
                 snapshot: "\(directory.path)/\(snapshot.snapshot)",
                 salvaged: snapshot,
                 data: files.data,
                 name: member.name,
                 peerURL: member.peerURL,
-                token: token,
-                isEtcd: member.launch?.isEmbedded == false,
-                disablesAuth: auth == .disabled,
-                rootUsersFile: auth == .managed ? directory.passwords.path : nil,
+                token: member.token,
+                isEtcd: member.isEtcd,
+                disablesAuth: member.disablesAuth,
+                rootUsersFile: member.setsRootUsers ? directory.passwords.path : nil,
                 log: "\(files.path)/log/restore.log"
             )
             // Copying a finished database is much cheaper than building it again.
@@ -76,7 +76,7 @@ package struct DirectorySeeds: SeedBuilder, DirectoryPort {
                 restores[same].copies[member.name] = files.data
                 continue
             }
-            first.cluster = Dictionary(uniqueKeysWithValues: cluster.map { ($0.name, $0.peerURL) })
+            first.cluster = member.cluster
             first.usersFile = try users.map { users throws(OperatorError) in
                 try write(users, for: member.name)
             }

@@ -97,7 +97,7 @@ struct AgentVolume: Sendable {
         return result
     }
 
-    /// Does not fsync: `seed` checks the hash.
+    /// Does not fsync: `buildSeed` checks the hash.
     func writeSnapshot(_ chunk: SnapshotChunk, at offset: Int64) throws(OperatorError) {
         let path = receivedPath
         try onDisk { () throws(DiskError) in

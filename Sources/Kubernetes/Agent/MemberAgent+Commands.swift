@@ -112,6 +112,8 @@ extension MemberAgent {
         switch order {
         case .start, .stop:
             break
+        case .seed, .promoteStandby:
+            return try await perform(order.current(for: member))
         case .leaveService(let duration):
             leaveService(for: duration)
         case .stamp(let record):
@@ -154,46 +156,40 @@ extension MemberAgent {
         case .transfer(let order):
             let target = volume.receivedPath
             result = try transfer.execute(order, target: target, locate: volume.salvagedPath)
-        case .seed(
-            let seed,
-            var snapshot,
-            let sha256,
-            let token,
-            let record,
-            let rootUsers,
-            let all,
-            let users
-        ):
-            try checkIsSeed(seed.name, in: record)
+        case .buildSeed(let order, var snapshot, let sha256):
+            try checkIsSeed(order.member.name, in: order.record)
             try checkReceived(is: sha256)
-            try volume.initialize(for: record)
+            try volume.initialize(for: order.record)
             snapshot.snapshot = AgentVolume.receivedSnapshot
             // The restore need not compute the checksum again.
             if transfer.downloaded.withLock({ $0?.isVerified == true }) { snapshot.hasHash = false }
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
-            if let rootUsers { try memory.store(rootUsers: rootUsers) }
+            if let rootUsers = order.rootUsers { try memory.store(rootUsers: rootUsers) }
             try await volumes.seeds.seed(
-                [seed],
-                of: all ?? [seed],
+                [order.member],
                 from: snapshot,
-                users,
-                token: token,
-                in: record
+                order.users,
+                in: order.record,
+                copy: order.record.copy()
             )
-            // An operator of 0.5.0 requires it for several seeds.
-            result.flag = true
             _ = try await volumes.replacedData.clearRecoveryWork()
         case .stageStandby(var fetched, let sha256, _):
             if fetched != nil { try checkReceived(is: sha256) }
             fetched?.snapshot = AgentVolume.receivedSnapshot
             result.standby = try await volumes.seeds.stage(fetched, for: member)
             _ = try await volumes.replacedData.clearRecoveryWork()
-        case .promoteStandby(let point, let record, let rootUsers, let users):
+        case .promote(let order, let promotion):
             let memory = MemoryFiles(directory: volume.directory)
             defer { memory.removeRootUsers() }
-            if let rootUsers { try memory.store(rootUsers: rootUsers) }
-            let data = try await volumes.seeds.promote(point, of: member, users, in: record)
+            if let rootUsers = order.rootUsers { try memory.store(rootUsers: rootUsers) }
+            let data = try await volumes.seeds.promote(
+                order.member,
+                by: promotion,
+                order.users,
+                in: order.record,
+                copy: order.record.copy()
+            )
             (result.leases, result.accounts) = (data.leases, data.accounts)
         case .installStandby(let point, let sha256, let record):
             try checkIsSeed(member, in: record)

@@ -28,20 +28,16 @@ package final class AgentClient: AgentConnection {
     }
 
     private let pool: HTTPPool
-    private let encoder: RequestEncoder
     private let origin: String
     let recipient: AgentRequest.Recipient
 
-    /// - Parameters:
-    ///   - hostName: The name that the agent's certificate must match. It is not resolved.
-    ///   - encoder: Shared by the clients of one cluster.
+    /// - Parameter hostName: The name that the agent's certificate must match. It is not resolved.
     package init(
         podIP: String,
         hostName: String,
         podUID: String,
         member: String,
         credentials: Credentials,
-        encoder: RequestEncoder = RequestEncoder(),
         port: Int = AgentClient.port
     ) {
         var configuration = HTTPConnection.Configuration()
@@ -54,7 +50,6 @@ package final class AgentClient: AgentConnection {
         configuration.connectTimeout = .seconds(2)
         configuration.usesProxy = false
         pool = HTTPPool(configuration)
-        self.encoder = encoder
         origin = "https://\(hostName):\(port)"
         recipient = AgentRequest.Recipient(member: member, podUID: podUID)
     }
@@ -64,7 +59,7 @@ package final class AgentClient: AgentConnection {
         exitsAfter cursor: AgentReport.Cursor?
     ) async throws(OperatorError) -> AgentReport {
         let request = AgentRequest.Observe(to: recipient, record: record, cursor: cursor)
-        let body = encoder.encode(request)
+        let body = JSON.encode(request, pretty: false)
         return try await post(body, to: AgentRequest.observePath, timeout: .seconds(2))
     }
 
@@ -86,8 +81,8 @@ package final class AgentClient: AgentConnection {
     ) async throws(OperatorError) -> AgentCommandResult {
         let timeout: Duration =
             switch order {
-            case .salvage, .seed, .transfer(.download), .stageStandby, .promoteStandby:
-                .seconds(1800)
+            case .salvage, .buildSeed, .transfer(.download), .stageStandby, .promote: .seconds(1800)
+            case .seed, .promoteStandby: .seconds(1800)
             // These also read the whole database.
             case .readSnapshot, .installStandby: .seconds(1800)
             case .walEnd: .seconds(120)
@@ -96,7 +91,8 @@ package final class AgentClient: AgentConnection {
             default: .seconds(15)
             }
         let request = AgentRequest.Execute(order, to: recipient, uid: uid, serial: serial)
-        return try await post(encoder.encode(request), to: AgentRequest.orderPath, timeout: timeout)
+        let body = JSON.encode(request, pretty: false)
+        return try await post(body, to: AgentRequest.orderPath, timeout: timeout)
     }
 
     func post<Reply: Decodable>(

@@ -6,10 +6,10 @@ package import Controller
 /// The cluster record as a member's agent gets it.
 ///
 /// An agent outlives an upgrade of the operator, and must then serve a record that it could not
-/// decode. So it reads only a few plain fields, and stores the rest as opaque bytes.
+/// decode. So it gets only a few plain fields, and stores its copy as opaque bytes.
 package struct AgentRecord: VolumeRecord {
-    /// What the operator derives from the record, and sends beside its fields.
-    struct Derived: Sendable, Codable {
+    /// What the operator derives from the record.
+    private struct Derived: Sendable, Codable {
         var intent = VolumeIntent()
         /// The content of `record.json`, in the commands that write it.
         var copy: String?
@@ -19,9 +19,7 @@ package struct AgentRecord: VolumeRecord {
     package let cluster: ClusterName
     package let clusterID: String
     package let volumeOwners: [VolumeOwner]
-    private(set) var derived = Derived()
-    /// Nil in the agent, unless the operator is of 0.5.0, which derives nothing.
-    private(set) var whole: ClusterRecord?
+    private var derived = Derived()
 
     package init(_ record: ClusterRecord) {
         uid = record.uid
@@ -29,7 +27,6 @@ package struct AgentRecord: VolumeRecord {
         clusterID = record.clusterID
         volumeOwners = record.volumeOwners
         derived.intent = record.volumeIntent
-        whole = record
     }
 
     /// For a command that writes the volume's copy of the record.
@@ -44,9 +41,10 @@ package struct AgentRecord: VolumeRecord {
 
     /// The content of `record.json`.
     package func copy() throws(OperatorError) -> [UInt8] {
-        if let text = derived.copy { return Array(text.utf8) }
-        guard let whole else { throw OperatorError(.usage, "the order lacks the record's copy") }
-        return StateFile.encode(whole.copyForVolumes)
+        guard let text = derived.copy else {
+            throw OperatorError(.usage, "the order lacks the record's copy")
+        }
+        return Array(text.utf8)
     }
 }
 
@@ -60,7 +58,7 @@ extension AgentRecord: Codable {
         }
     }
 
-    enum Key: String, CodingKey {
+    fileprivate enum Key: String, CodingKey {
         case uid, namespace, name, clusterID, members
         case derived = "forAgent"
     }
@@ -77,18 +75,17 @@ extension AgentRecord: Codable {
 
     package init(from decoder: any Decoder) throws {
         let fields = try decoder.container(keyedBy: Key.self)
-        if let derived = try fields.decodeIfPresent(Derived.self, forKey: .derived) {
-            try self.init(fields: fields)
-            self.derived = derived
-        } else {
-            self.init(try ClusterRecord(from: decoder))
-        }
+        try self.init(fields: fields)
+        derived = try fields.decode(Derived.self, forKey: .derived)
     }
 
-    /// An agent of 0.5.0 decodes the whole record.
     package func encode(to encoder: any Encoder) throws {
-        try whole?.encode(to: encoder)
         var fields = encoder.container(keyedBy: Key.self)
+        try fields.encode(uid, forKey: .uid)
+        try fields.encode(cluster.namespace, forKey: .namespace)
+        try fields.encode(cluster.name, forKey: .name)
+        try fields.encode(clusterID, forKey: .clusterID)
+        try fields.encode(volumeOwners, forKey: .members)
         try fields.encode(derived, forKey: .derived)
     }
 }

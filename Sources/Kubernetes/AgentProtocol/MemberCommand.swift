@@ -7,8 +7,7 @@ import FoundationEssentials
 /// with the same names; their comments name the fields of `AgentCommandResult` that they set.
 ///
 /// Agents outlive operator upgrades, and the names of cases and labels are JSON keys. So nothing is
-/// renamed or removed, and new values are optional. Only `seed` and `promoteStandby`, which build a
-/// new member's data, need an agent that can decode the whole record.
+/// renamed or removed while a release at the floor uses it, and new values are optional.
 package indirect enum MemberCommand: Sendable, Codable {
     /// Sets `process`. The volume must have its marker file.
     case start(arguments: [String], state: InitialState)
@@ -38,23 +37,12 @@ package indirect enum MemberCommand: Sendable, Codable {
     case salvage
     /// Sets `chunk`, and with the last chunk `sha256`. `path` is `SourceSnapshot.snapshot`.
     case readSnapshot(path: String, offset: Int64)
-    /// Stores a chunk for `seed`. Offset 0 discards what was stored before.
+    /// Stores a chunk for `buildSeed`. Offset 0 discards what was stored before.
     case writeSnapshot(chunk: SnapshotChunk, offset: Int64)
     /// Preferred to `readSnapshot` and `writeSnapshot`, which serve when its port is blocked.
     case transfer(order: TransferCommand)
-    /// Restores what `writeSnapshot` stored, if it has this hash. `record` is the old cluster's.
-    /// `rootUsers` is `RootUsers.file`, if the cluster has managed users.
-    /// `cluster` is all new members, if there are several. An agent that knows it sets `flag`.
-    case seed(
-        member: ClusterRecord.Member,
-        snapshot: Recovery.SourceSnapshot,
-        sha256: String,
-        token: String,
-        record: ClusterRecord,
-        rootUsers: SecretText? = nil,
-        cluster: [ClusterRecord.Member]? = nil,
-        users: SeedUsers? = nil
-    )
+    /// Restores what `writeSnapshot` stored, if it has this hash.
+    case buildSeed(order: SeedOrder, snapshot: Recovery.SourceSnapshot, sha256: String)
     /// Sets `flag`, to false if it must be repeated. Refused for a member that `record` names.
     case clearSeed(record: AgentRecord)
     /// Sets `flag`, to false if it must be repeated.
@@ -67,15 +55,29 @@ package indirect enum MemberCommand: Sendable, Codable {
     /// Sets `standby`, if there is data. With `fetched`, applies the received file, if it has this
     /// hash.
     case stageStandby(fetched: PreparedRestore?, sha256: String?, record: AgentRecord)
-    /// `rootUsers` and `users` are as for `seed`.
+    /// Sets `leases` and `accounts`, if they are known.
+    case promote(order: SeedOrder, promotion: StandbyPromotion)
+    /// Makes the received file, if it has this hash, a copy of the standby's data.
+    case installStandby(point: StandbyPoint, sha256: String, record: AgentRecord)
+
+    // Only for 0.6.0; see MemberCommand+PreviousRelease.swift.
+
+    case seed(
+        member: ClusterRecord.Member,
+        snapshot: Recovery.SourceSnapshot,
+        sha256: String,
+        token: String,
+        record: ClusterRecord,
+        rootUsers: SecretText?,
+        cluster: [ClusterRecord.Member]?,
+        users: SeedUsers?
+    )
     case promoteStandby(
         point: StandbyPoint,
         record: ClusterRecord,
         rootUsers: SecretText?,
-        users: SeedUsers? = nil
+        users: SeedUsers?
     )
-    /// Makes the received file, if it has this hash, a copy of the standby's data.
-    case installStandby(point: StandbyPoint, sha256: String, record: AgentRecord)
 
     /// The path by which a standby's first member offers its data for `installStandby`.
     package static let stagedFile = "standby/store/data.mdb"

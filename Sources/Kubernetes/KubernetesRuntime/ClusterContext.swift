@@ -78,15 +78,13 @@ package struct ClusterContext: Sendable {
         self.annotations = annotations
         self.clocks = clocks
         self.logger = logger
-        let encoder = RequestEncoder()
         let connect: Connector<AgentClient> = { recipient, podIP, hostName, credentials in
             AgentClient(
                 podIP: podIP,
                 hostName: hostName,
                 podUID: recipient.podUID,
                 member: recipient.member,
-                credentials: credentials,
-                encoder: encoder
+                credentials: credentials
             )
         }
         connectAgent = connect

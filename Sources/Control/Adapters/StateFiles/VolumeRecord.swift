@@ -19,7 +19,7 @@ extension VolumeRecord {
 }
 
 /// The fields of `ClusterRecord.Member` that concern its volume, under the same keys.
-package struct VolumeOwner: Hashable, Sendable, Decodable {
+package struct VolumeOwner: Hashable, Sendable, Codable {
     package let name: String
     package let id: EtcdMemberID?
     package let isVoter: Bool

@@ -85,7 +85,7 @@ package struct MemberDirectory: Sendable {
     /// becomes a symbolic link to it, so that all members are found under `members/`.
     ///
     /// - Parameter directory: Must exist, as proof that the disk is mounted.
-    package func create(on directory: String, of record: ClusterRecord) throws(OperatorError) {
+    package func create(on directory: String, of record: some VolumeRecord) throws(OperatorError) {
         let home = "\(directory)/etcd-operator-\(record.uid)"
         let place = "\(home)/\(member)"
         try onDisk { () throws(DiskError) in

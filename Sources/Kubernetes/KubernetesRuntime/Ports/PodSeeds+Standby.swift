@@ -1,3 +1,4 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import ClusterModel
@@ -45,13 +46,13 @@ extension PodSeeds {
         in record: ClusterRecord
     ) async throws(OperatorError) -> PromotedData {
         let rootUsers = runtime.identity.withLock { $0.rootUsers }
-        let order = MemberCommand.promoteStandby(
-            point: point,
-            record: record,
-            rootUsers: rootUsers,
-            users: users
+        let new = try NewMember(promoting: member, in: record)
+        let command = MemberCommand.promote(
+            order: SeedOrder(for: new, in: record, rootUsers: rootUsers, users: users),
+            promotion: StandbyPromotion(of: point, in: record)
         )
-        let result = try await send(order, to: member)
+        let release = agents[member].process.release
+        let result = try await send(command.forAgent(of: release, in: record), to: member)
         return PromotedData(leases: result.leases, accounts: result.accounts)
     }
 }

@@ -1,3 +1,4 @@
+import Adapters
 import AgentProtocol
 import ClusterAPI
 import ClusterModel
@@ -27,17 +28,11 @@ struct PodSeeds: SeedBuilder, PodPort {
         }
         let rootUsers = runtime.identity.withLock { $0.rootUsers }
         _ = try await members.concurrentMap { [self] member throws(OperatorError) in
-            let order = MemberCommand.seed(
-                member: member,
-                snapshot: snapshot,
-                sha256: digest,
-                token: token,
-                record: record,
-                rootUsers: rootUsers,
-                cluster: members.count > 1 ? members : nil,
-                users: users
-            )
-            return try await send(order, to: member.name)
+            let new = NewMember(member, of: members, token: token, in: record)
+            let order = SeedOrder(for: new, in: record, rootUsers: rootUsers, users: users)
+            let command = MemberCommand.buildSeed(order: order, snapshot: snapshot, sha256: digest)
+                .forAgent(of: agents[member.name].process.release, seeds: members, in: record)
+            return try await send(command, to: member.name)
         }
     }
 
