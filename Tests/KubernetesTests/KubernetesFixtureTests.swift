@@ -41,6 +41,8 @@ import Testing
         let file = try parse(stored["cluster.json"])
         #expect(file["format"] == 4)
         #expect(try lostFields(of: file["body"], in: record).allSatisfy(isMigratedKey))
+        let acceptsLoss = record.accepted.spec.healing.quorumLoss.policy == .acceptLoss
+        #expect(acceptsLoss == !file["body", "acceptsLoss"].isNull)
         #expect(String(records.epoch - 1) == stored["epoch"])
         #expect(records.nodes == (try parse(stored["nodes"]).stringFields))
 
@@ -55,8 +57,8 @@ import Testing
         #expect(!journal.isEmpty && journal.count == lines.count)
     }
 
-    /// Loading a record writes it back with a new epoch. Agents of the release still decode it, so
-    /// it must neither lose nor gain a field, apart from the migration of its defaults.
+    /// Loading a record writes it back with a new epoch. The last release must still decode it, so
+    /// it must neither lose nor gain a field, apart from its migrations.
     @Test(arguments: releasesWithRecords)
     func `an older release's cluster records for standby, restore and adoption resave unchanged`(
         release: String
@@ -151,7 +153,8 @@ import Testing
                 let hasAgentRecord = text.contains(#""forAgent""#)
                 let lost = try lostFields(of: parse(text), in: decoded).filter { path in
                     let isUnread = hasAgentRecord && path.contains(".record.")
-                    return !isRetiredKey(path) && (!isUnread || path.contains(".forAgent"))
+                    return !isRetiredKey(path) && !isMigratedKey(path)
+                        && (!isUnread || path.contains(".forAgent"))
                 }
                 #expect(lost == [], "\(name) \(part)")
             }
@@ -230,21 +233,20 @@ import Testing
         }
     }
 
-    /// What every record gets when it is loaded. 0.5.0 knows all of these keys.
+    /// What a record gets or loses when it is loaded.
     private func isMigratedKey(_ path: String) -> Bool {
         [
             ".spec.healing.leases", ".defaultLeases", ".compactsHistory",
-            ".defaults.spec.engine.embedded", ".defaults.spec.tls",
+            ".defaults.spec.engine.embedded", ".defaults.spec.tls", ".acceptsLoss",
+            ".quorumLoss.policy",
         ]
         .contains(where: path.hasSuffix)
     }
 
     /// Only releases before the floor read these.
     private func isRetiredKey(_ path: String) -> Bool {
-        [
-            ".writesUsers", ".buildsSeedsTogether", ".canLeaveService", ".revokesLeases",
-        ]
-        .contains(path)
+        [".writesUsers", ".buildsSeedsTogether", ".canLeaveService", ".revokesLeases"]
+            .contains(path)
     }
 
     private typealias Message = any (Codable & Sendable).Type

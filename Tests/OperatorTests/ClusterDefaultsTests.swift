@@ -46,25 +46,6 @@ import Testing
         )
     }
 
-    /// An agent of 0.5.0 rewrites its copy of the record with only the keys that it knows.
-    @Test func `a record has its defaults under the keys that 0.5.0 keeps`() throws {
-        var record = Sample.record(.serving)
-        record.defaults = Self.other
-        record.accepted.spec.healing.leases = .keep
-        let tree = try JSON.decode(FieldTree.self, from: JSON.encode(record, pretty: false))
-        let known: Set = [
-            "phase", "namespace", "name", "uid", "incarnation", "desired", "token", "clusterID",
-            "members", "nextOrdinal", "departed", "accepted", "applied", "source", "defaults",
-            "expiresTimelines", "expiresAncestors", "movesVolumes", "ownUsers", "objectDefaults",
-            "compactsHistory", "defaultLeases",
-        ]
-        let copy = FieldTree(.map(tree.fields.filter { known.contains($0.key) }))
-        let rebuilt = try JSON.decode(ClusterRecord.self, from: JSON.encode(copy, pretty: false))
-        #expect(rebuilt.defaults == Self.other && rebuilt.accepted == record.accepted)
-        #expect(copy["compactsHistory"]?.value == .bool(true))
-        #expect(copy["defaultLeases"]?.value == .string("Keep"))
-    }
-
     @Test(arguments: [true, false])
     func `an omitted field gets the cluster's default, and a stated one its value`(isServed: Bool)
         throws

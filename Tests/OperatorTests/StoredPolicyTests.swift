@@ -5,24 +5,27 @@ import Controller
 import Testing
 
 @Suite struct StoredPolicyTests {
-    @Test func `a record stores AcceptLoss in a form that an agent of an earlier release decodes`()
-        throws
+    @Test func `the places that 0.6.0 listed get AcceptLoss, which is then stored as it is`() throws
     {
         var record = Sample.record(.serving)
-        record.applied.spec.healing.dataLoss.policy = .acceptLoss
-        record.accepted.spec.healing.quorumLoss.policy = .acceptLoss
         record.rollout = Rollout(
             target: record.applied,
             goal: record.accepted,
             program: "a",
             sha256: "b"
         )
-        let bytes = StateFile.encode(record)
-        #expect(!String(decoding: bytes, as: UTF8.self).contains("AcceptLoss"))
-        let read = try StateFile.decode(ClusterRecord.self, from: bytes)
-        #expect(read.accepted.spec.healing == record.accepted.spec.healing)
-        #expect(read.applied.spec.healing == record.applied.spec.healing)
-        #expect(read.rollout?.target.spec.healing == record.applied.spec.healing)
-        #expect(read.rollout?.goal.spec.healing == record.accepted.spec.healing)
+        let places = ["accepted.quorumLoss", "goal.quorumLoss", "target.dataLoss"]
+        let stored = JSON.adding(
+            "acceptsLoss",
+            JSON.encode(places, pretty: false),
+            to: JSON.encode(record, pretty: false)
+        )
+        let read = try JSON.decode(ClusterRecord.self, from: stored)
+        record.accepted.spec.healing.quorumLoss.policy = .acceptLoss
+        record.rollout?.goal.spec.healing.quorumLoss.policy = .acceptLoss
+        record.rollout?.target.spec.healing.dataLoss.policy = .acceptLoss
+        let written = JSON.encode(read, pretty: false)
+        #expect(written == JSON.encode(record, pretty: false))
+        #expect(String(decoding: written, as: UTF8.self).contains("AcceptLoss"))
     }
 }

@@ -200,10 +200,14 @@ import Testing
         let stored = try readFile(path)
         let value = try StateFile.decode(type, from: stored)
         func lines(_ bytes: [UInt8]) -> [Substring] {
-            // Every record gets these keys when it is loaded.
+            // Every record gets the first of these keys when it is loaded, and loses the others.
             let migrated = ["leases", "defaultLeases", "compactsHistory"].map { "\"\($0)\"" }
             // The first line has only the envelope, whose format number may have risen.
-            return String(decoding: bytes, as: UTF8.self).split(separator: "\n").dropFirst()
+            return String(decoding: bytes, as: UTF8.self)
+                // `StoredPolicyTests` covers this migration.
+                .replacing(#/\n *"acceptsLoss" : \[[^\]]*\],/#, with: "")
+                .replacing(#""AcceptLoss""#, with: #""Automatic""#)
+                .split(separator: "\n").dropFirst()
                 .filter { line in
                     type != ClusterRecord.self || !migrated.contains(where: line.contains)
                 }

@@ -145,8 +145,8 @@ extension ScenarioCluster {
         let file = try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any]
         let record = file?["body"] as? [String: Any] ?? [:]
         let keys = [
-            "defaults", "expiresTimelines", "expiresAncestors", "compactsHistory", "defaultLeases",
-            "ownUsers", "objectDefaults", "scheduleOffset", "accepted",
+            "defaults", "expiresTimelines", "expiresAncestors", "ownUsers", "objectDefaults",
+            "scheduleOffset", "accepted",
         ]
         let found = record.filter { keys.contains($0.key) }
         if found.count < keys.count { throw ScenarioFailure("the record has only \(found.keys)") }

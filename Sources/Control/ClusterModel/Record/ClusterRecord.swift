@@ -419,8 +419,6 @@ extension ClusterRecord: Codable {
     }
 
     package func encode(to encoder: any Encoder) throws {
-        var stored = self
-        try StoredPolicies(removingFrom: &stored).encode(to: encoder)
         try StoredDefaults(of: self).encode(to: encoder)
         var fields = encoder.container(keyedBy: Key.self)
         let phase: Phase =
@@ -459,12 +457,12 @@ extension ClusterRecord: Codable {
         try fields.encodeIfPresent(ledger, forKey: .ledger)
         try fields.encodeIfPresent(ledgerVersion, forKey: .ledgerVersion)
         try fields.encodeIfPresent(raftPosition, forKey: .raftPosition)
-        try fields.encodeIfPresent(stored.rollout, forKey: .rollout)
+        try fields.encodeIfPresent(rollout, forKey: .rollout)
         try fields.encodeIfPresent(plannedStop, forKey: .plannedStop)
         try fields.encodeIfPresent(formerRestarts, forKey: .formerRestarts)
         try fields.encodeIfPresent(scheduleOffset, forKey: .scheduleOffset)
-        try fields.encode(stored.accepted, forKey: .accepted)
-        try fields.encode(stored.applied, forKey: .applied)
+        try fields.encode(accepted, forKey: .accepted)
+        try fields.encode(applied, forKey: .applied)
         try fields.encodeIfPresent(retiringTLS, forKey: .retiringTLS)
         try fields.encode(source, forKey: .source)
         try fields.encodeIfPresent(sourceFolder, forKey: .sourceFolder)

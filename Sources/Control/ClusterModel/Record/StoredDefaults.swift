@@ -2,10 +2,6 @@ import ClusterAPI
 
 /// The keys of a stored record that hold its `ClusterDefaults`. A key is absent from records that
 /// are older than its default, and that means the behavior from before.
-///
-/// An agent of 0.5.0 drops the keys that it does not know from its copy of the record. It knows all
-/// of these but `defaultTLS`, `defaultBackups` and `movesSmallVolumes`, whose absence keeps the
-/// cluster as it is.
 struct StoredDefaults: Codable {
     private struct Backups: Equatable, Codable {
         let schedule: Schedule?
@@ -25,11 +21,9 @@ struct StoredDefaults: Codable {
     }
 
     private let defaults: EtcdCluster?
-    /// Absent if they are the accepted settings. `defaults` has only their mode, because 0.5.0
-    /// would also apply the rest to a spec that states the mode.
+    /// Absent if they are the accepted settings. `defaults` has only their mode.
     private let defaultTLS: ClusterSpec.TLS?
-    /// Absent if the accepted spec implies them. `defaults` lacks them, because 0.5.0 would also
-    /// apply them to a spec without a store.
+    /// Absent if the accepted spec implies them. `defaults` lacks them.
     private let defaultBackups: Backups?
     private let expiresTimelines: Bool?
     private let expiresAncestors: Bool?
@@ -40,10 +34,6 @@ struct StoredDefaults: Codable {
     /// Absent outside Kubernetes. There, each of 1 and 2 adds defaults for Pods and PVCs, and 3
     /// means that no CRD has filled in the default backups.
     private let objectDefaults: Int?
-    /// Read only by 0.5.0, which keeps the history without it.
-    private let compactsHistory: Bool?
-    /// Read only by 0.5.0.
-    private let defaultLeases: ClusterSpec.LeasePolicy?
 
     init(of record: ClusterRecord) {
         let own = record.defaults
@@ -65,7 +55,6 @@ struct StoredDefaults: Codable {
         var version: Int? = own.leavesAmbientMesh ? 2 : own.growsVolumes ? 1 : nil
         if version == 2, own.trustsStatedBackups { version = 3 }
         objectDefaults = record.isOnKubernetes ? version : nil
-        (compactsHistory, defaultLeases) = (true, own.spec.healing.leases)
     }
 
     func apply(to record: inout ClusterRecord) {

@@ -1,21 +1,9 @@
 import ClusterAPI
 
-/// An agent of 0.5.0 cannot decode the policy `AcceptLoss`. So a stored record has `Automatic` in
-/// its place, and this key lists those places, such as `accepted.quorumLoss`. If the agent drops
-/// the key from its copy, the cautious policy is left.
-struct StoredPolicies: Codable {
+/// 0.6.0 stored the policy `AcceptLoss` as `Automatic`, and listed those places in this key, such
+/// as `accepted.quorumLoss`.
+struct StoredPolicies: Decodable {
     private let acceptsLoss: [String]?
-
-    /// Takes the value out of a record that is about to be encoded.
-    init(removingFrom record: inout ClusterRecord) {
-        var places: [String] = []
-        record.changePolicies { place, policy in
-            guard policy == .acceptLoss else { return }
-            places.append(place)
-            policy = .automatic
-        }
-        acceptsLoss = places.isEmpty ? nil : places
-    }
 
     func apply(to record: inout ClusterRecord) {
         guard let acceptsLoss else { return }
