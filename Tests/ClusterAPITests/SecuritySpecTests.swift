@@ -157,17 +157,9 @@ import YAML
         #expect(found.count == problems)
     }
 
-    @Test func `enabling TLS upgrades the members' binary, unless it is a local upstream etcd`() {
-        var plain = ClusterSpec()
-        var secure = plain
+    @Test func `enabling TLS keeps the members' binary`() {
+        var secure = ClusterSpec()
         secure.tls.mode = .auto
-        #expect(secure.renewsProgram(of: plain))
-        plain.engine = .etcd(version: nil, binary: "/usr/bin/etcd")
-        secure.engine = plain.engine
-        #expect(!secure.renewsProgram(of: plain))
-        // On Kubernetes the binary includes the agent.
-        plain.engine = .etcd(version: "3.5", binary: "", image: "etcd:3.5")
-        secure.engine = plain.engine
-        #expect(secure.renewsProgram(of: plain))
+        #expect(!secure.renewsProgram(of: ClusterSpec()))
     }
 }

@@ -27,7 +27,6 @@ import Testing
         let early = cluster.migrate { $0.servesOnlyTLS }
         #expect(!early.contains(.enableAuthentication))
         #expect(cluster.schemes == ["https https"])
-        #expect(cluster.record.members.allSatisfy { $0.launch?.program == "new" })
         let late = cluster.migrate()
         #expect(late.first == .enableAuthentication)
         #expect(late.count(where: { $0 == .enableAuthentication }) == 1)

@@ -31,7 +31,7 @@ import Testing
         let record = cluster.record
         #expect(record.applied.spec == cluster.seen.spec)
         #expect(record.allMembersTrust("Auto"))
-        #expect(record.members.allSatisfy { $0.launch?.program == "new" })
+        #expect(record.members.allSatisfy { $0.launch?.program != "new" })
         #expect(record.members.allSatisfy { $0.clientURL.hasPrefix("https://") })
     }
 

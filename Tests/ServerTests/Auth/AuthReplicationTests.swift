@@ -165,16 +165,5 @@ extension RunningMembers {
                 #expect(added == "OK")
             }
         }
-
-        @Test func `peer requests carry the header that a member of the previous release requires`()
-        {
-            let identity = PeerIdentity(
-                memberID: MemberID(rawValue: 1),
-                clusterID: ClusterID(rawValue: 2),
-                version: AnnouncedVersion(level: "3.5").peer,
-                peerURLs: []
-            )
-            #expect(identity.headers().contains(name: "X-Etcd-Member-Auth"))
-        }
     }
 }

@@ -130,8 +130,7 @@ extension Heartbeat {
 }
 
 extension StandbyFetchRequest {
-    /// The current time in milliseconds. The operator of an earlier release sends only its wall
-    /// clock.
+    /// The current time in milliseconds. A request that an earlier release stored has no uptime.
     var now: Int64 { uptime ?? asked.milliseconds }
 
     func time(at uptime: Int64) -> Timestamp { asked.advanced(by: .milliseconds(uptime - now)) }

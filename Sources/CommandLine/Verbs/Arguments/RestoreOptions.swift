@@ -50,10 +50,7 @@ package struct RestoreOptions: ParsableArguments {
     )
     var onlyPrefix: [String] = []
 
-    /// The plugin of 0.5.0 passes every prefix after the first in this option.
-    @Option(help: .private) var alsoPrefix: [String] = []
-
-    package var prefixes: [String] { onlyPrefix + alsoPrefix }
+    package var prefixes: [String] { onlyPrefix }
 
     @Flag(
         help: """

@@ -46,13 +46,7 @@ extension ClusterSpec {
     /// Whether moving from `other` to this spec gives members the currently installed binary.
     /// Otherwise they keep their own copy, so that a restart never upgrades a member by accident.
     package func renewsProgram(of other: ClusterSpec) -> Bool {
-        if engine != other.engine || restartedAt != other.restartedAt { return true }
-        if image != other.image { return true }
-        // An older `etcd-member` rejects the TLS flags, and an older agent next to an etcd image
-        // accepts no certificates. Both directions count, so that reverting the edit also reverts
-        // the binary.
-        if case .etcd(_, _, nil) = engine { return false }
-        return tls.isEnabled != other.tls.isEnabled
+        engine != other.engine || restartedAt != other.restartedAt || image != other.image
     }
 }
 

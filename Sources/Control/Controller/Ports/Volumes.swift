@@ -44,7 +44,7 @@ package protocol VolumeReader: Sendable {
 
 package struct VolumeObservation: Hashable, Sendable, Codable {
     package var state: DirectoryState
-    /// See `MemberObservation.whereabouts`. An agent of 0.5.0 reports none.
+    /// See `MemberObservation.whereabouts`.
     package var whereabouts: Whereabouts?
     /// Why the data counts as in use although the runtime has no process for it.
     package var lockedBy: String?
@@ -56,7 +56,7 @@ package struct VolumeObservation: Hashable, Sendable, Codable {
     package var lacksDatabase = false
     /// The size of a running learner's data, in bytes.
     package var received: Int64?
-    /// See `MemberObservation.incoming`. An agent of 0.5.0 reports none.
+    /// See `MemberObservation.incoming`.
     package var incoming: Int64?
     /// The bytes that the member's process has read, written or paged in.
     package var processedBytes: Int64?

@@ -22,12 +22,8 @@ extension StepRun {
             memory.note(.unreadable, of: name)
             return .changed(from: before, to: "nothing that can be used: \(error.what)")
         }
-        // An agent of 0.5.0 reports no end, and succeeds only if the WAL is intact.
-        let end: WALEnd
-        if let reported = snapshot.end {
-            end = reported
-        } else {
-            end = try await volumes.walEnd(of: name)
+        guard let end = snapshot.end else {
+            throw OperatorError(.process, "the salvage of \(name) reported no end of its data")
         }
         memory.note(.readable(end), of: name)
         return .changed(from: before, to: "readable up to revision \(snapshot.revision), \(end)")

@@ -34,7 +34,7 @@ extension PodRuntime {
         do throws(OperatorError) {
             return try await transfer(path, from: source, to: targets)
         } catch {
-            // An agent may be too old for a direct transfer, or a NetworkPolicy may block it.
+            // A NetworkPolicy may block a direct transfer.
             context.warn("relaying a snapshot through the operator, which is slower", error)
             return try await relay(path, from: source, to: targets)
         }

@@ -30,8 +30,6 @@ package struct PeerIdentity: Sendable {
             "X-Min-Cluster-Version": AnnouncedVersion.minimumCluster.description,
             "X-Etcd-Cluster-ID": clusterID.description,
             "X-PeerURLs": peerURLs.joined(separator: ","),
-            // Without this header, a peer of 0.5.0 refuses every change of users and roles.
-            "X-Etcd-Member-Auth": "supported",
             LoginSharing.supportHeader: "supported",
             RenewalBatches.supportHeader: "supported",
             StreamedSnapshot.supportHeader: "supported",
