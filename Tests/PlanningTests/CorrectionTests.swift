@@ -48,6 +48,19 @@ extension Orders {
         #expect(plan(corrected).steps == [.update(member: "orders-2")])
     }
 
+    /// A known violation. The member was created with the failing sidecar, so its Pod is not new.
+    @Test func `a corrected member whose Pod is never ready ends the wait of its rollout`() {
+        let seen = updating(Orders.rollingOut { $0.settings.snapshotCount = 77 }, hasStarted: true)
+            .with(record: { $0.members[2].correctedGeneration = 1 })
+        let stuck = seen.with(2) {
+            ($0.receivesClients, $0.podFault) = (false, "container exporter failed")
+            $0.servingSince = seen.now.monotonic - .seconds(3600)
+        }
+        withKnownIssue("if it is fixed, remove it from Trust.md") {
+            #expect(plan(stuck).waitingFor != "orders-2 to receive clients")
+        }
+    }
+
     @Test func `a rollout stops no member while the API server rejects the updated Pod spec`() {
         var seen = Orders.rollingOut { $0.pod.labels = ["new": "pod"] }
         #expect(plan(seen).steps == [.update(member: "orders-2")])
