@@ -96,9 +96,13 @@ import Testing
         #expect(seen.obstacle(to: .users)?.reason == .releaseTooOld)
     }
 
-    @Test func `a pending restore is named, and the restore command has the same refusal`() {
+    @Test func `a restore is refused for good, also after the old members have gone`() {
         let seen = restoring(running("0.5.0"))
-        #expect(plan(seen).reason.contains("restore back will run after the upgrade"))
+        #expect(plan(seen).reason.contains("will never run restore back"))
+        let facts = plan(seen).facts
+        let later = plan(running("0.6.0", seen).with(record: { $0.apply(facts) }))
+        #expect(later.steps.isEmpty)
+        #expect(later.notes.contains { $0.message.contains("set a new spec.restore.id") })
         #expect(report(seen).floorRefusal == plan(seen).reason)
         #expect(report(running("0.6.0")).floorRefusal == nil)
     }

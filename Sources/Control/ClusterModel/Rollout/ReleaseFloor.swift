@@ -19,8 +19,7 @@ extension MemberObservation {
 }
 
 extension ClusterStatus {
-    /// The operator's message if the floor holds the cluster. A command must not schedule a restore
-    /// then: that would wait for the upgrade, and discard the writes made in the meantime.
+    /// The operator's message if the floor holds the cluster, which then refuses a restore.
     package var floorRefusal: String? {
         plan?.blockedBy == Reason.releaseTooOld.rawValue ? plan?.reason : nil
     }

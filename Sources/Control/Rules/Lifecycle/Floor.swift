@@ -8,10 +8,7 @@ extension ClusterView {
         let stops = stop(&findings)
         guard isMeantToRun else { return stops }
         var why = "\(what), so the operator neither heals nor changes the cluster"
-        if let restore = spec.restore, !record.hasRestored(restore.id) {
-            why += "; restore \(restore.id) will run after the upgrade, unless you remove "
-            why += "spec.restore"
-        }
+        if let refused = refusedRestore { why += ", and will never run restore \(refused.id)" }
         let remedy = Remedy.upgradeMembers(
             isPinned: spec.image != nil,
             hasStore: spec.backup.store.isThere

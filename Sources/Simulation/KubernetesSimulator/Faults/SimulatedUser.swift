@@ -180,6 +180,9 @@ final class SimulatedUser {
             world.store.delete(.claims, claim.name)
         }
         guard let record = world.record else { return }
+        if record.refusedRestores?.contains(where: { $0.id == restore }) == true {
+            _ = withdrawRestore()
+        }
         attendRetainedVolumes(of: record)
         declareLostMembers(of: record)
         if action == .hold || action == .cancel && record.adoption?.stage == .retiring {

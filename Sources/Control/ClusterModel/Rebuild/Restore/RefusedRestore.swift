@@ -1,12 +1,13 @@
 package import ClusterAPI
 
-/// A restore to a point that was in the future when it was declared. It never runs, because it
-/// would undo writes that were made after the request.
+/// A restore that was declared for a point in the future, or while members ran below the floor. It
+/// never runs, because it would undo writes that were made after the request.
 package struct RefusedRestore: Hashable, Sendable, Codable {
     package let id: String
     let time: Timestamp?
     let revision: Int64?
     let refusedAt: Timestamp
+    fileprivate var wasBelowFloor: Bool?
 
     /// How many the record keeps, in case an earlier manifest is applied again.
     static let kept = 16
@@ -21,6 +22,11 @@ package struct RefusedRestore: Hashable, Sendable, Codable {
     }
 
     package var message: String {
+        if wasBelowFloor == true {
+            return "members ran a release before \(MemberRelease.floor) when it was requested, so "
+                + "it will never run; once they are upgraded, set a new spec.restore.id, or remove "
+                + "spec.restore"
+        }
         let point = time?.description ?? "revision \(revision ?? 0)"
         let hint = time == nil ? "" : " (a time that ends in Z is UTC)"
         return "\(point) was in the future at \(Timestamp(seconds: refusedAt.seconds)), so "
@@ -42,10 +48,11 @@ extension Observation {
         guard let wanted = spec.restore, !record.hasRestored(wanted.id), !record.activity.isStandby
         else { return nil }
         if let known = record.refusedRestores?.first(where: { $0.covers(wanted) }) { return known }
-        guard wanted.isAhead(of: now.wall) || namesFutureRevision(wanted, record) else {
-            return nil
-        }
-        return RefusedRestore(wanted, at: now.wall)
+        var refused = RefusedRestore(wanted, at: now.wall)
+        if wanted.isAhead(of: now.wall) || namesFutureRevision(wanted, record) { return refused }
+        // A crash of the last old member would otherwise set it off.
+        refused.wasBelowFloor = true
+        return floorViolation == nil ? nil : refused
     }
 
     /// The store is asked first, because another history there may have the revision.
