@@ -138,6 +138,10 @@ import Testing
         #expect(!steps.isEmpty && steps == plan(running("0.6.0", switching)).steps)
     }
 
+    @Test func `members that serve in old Pods get no other advice`() {
+        #expect(plan(inOldPods()).notes.map(\.reason) == [.releaseTooOld])
+    }
+
     @Test func `an old Pod is renewed only once its member neither responds nor is ready`() {
         let seen = inOldPods()
         #expect(plan(seen).steps.isEmpty && plan(seen).blockedBy == .releaseTooOld)

@@ -103,10 +103,12 @@ package final class PodRuntime: Runtime {
         records.publisher.setPendingActions(outcome.pending + expansions)
         let placement = zones.survey(record)
         records.publisher.setZones(placement.zones)
+        // Below the floor, the advised restart would not begin.
+        let isHeld = record.members.contains { agents[$0.name].evidence.hasOldAgent }
         let warnings = [
             placement.warning, routes.warning, work.state.identityWarning(of: record),
             work.state.deletedStoreWarning(of: record),
-            record.warning(ofImagesOtherThan: context.memberImage),
+            isHeld ? nil : record.warning(ofImagesOtherThan: context.memberImage),
         ]
         records.publisher.setWarnings(growth.warnings + warnings.compactMap(\.self))
         // An agent that was unreachable may have missed changes to the record.

@@ -52,6 +52,8 @@ extension ClusterView {
             let message = "\(name) is running but could not be restarted if it exits: \(why)"
             findings.note(.degraded, .directoryUnknown, message, member: name)
         case .unknown(let why): findings.block(name, .directoryUnknown, "\(name): \(why)")
+        // `holdBelowFloor` reports it.
+        case .unreachable where member.observed.hasOldAgent && member.isRunning: return
         case .unreachable(let absence):
             guard isMeantToRun || member.observed.process == .unreachable else { return }
             var message: String = self.message(for: absence, of: member)
