@@ -107,6 +107,13 @@ import Testing
         #expect(report(running("0.6.0")).floorRefusal == nil)
     }
 
+    @Test func `a requested replacement is refused with the step, whatever else is pending`() throws
+    {
+        var seen = try #require(running("0.5.0").requestingReplacement(of: "orders-1"))
+        seen.spec.replicas = 5
+        #expect(plan(seen).replacement?.refusal == plan(seen).reason)
+    }
+
     @Test func `rollout status ends with the step`() throws {
         let seen = running("0.5.0")
         var current = report(seen)

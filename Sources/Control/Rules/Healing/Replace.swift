@@ -55,6 +55,7 @@ extension ClusterView {
         _ findings: Findings
     ) -> String? {
         if record.isExternal { return seen.obstacle(to: .reconfiguration)?.message }
+        if plan.blockedBy == .releaseTooOld { return plan.reason }
         guard let member else { return "the cluster has no such member" }
         if let departure = member.departure {
             return departure.isFinal ? nil : "it is already being removed: \(departure.why)"
