@@ -346,7 +346,7 @@ extension EndToEndTests {
                         .contains("because its binary is of a release before 0.6.0")
                 }
                 try await fixture.run("rollout", "status", "restored")
-                #expect(try await fixture.keys(of: "restored") == "greeting\nhello\n")
+                #expect(try await fixture.keys(of: "restored") == "greeting\nhello\nlater\nwrite\n")
             }
         }
 

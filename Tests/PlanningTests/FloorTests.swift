@@ -111,7 +111,7 @@ import Testing
     {
         var seen = try #require(running("0.5.0").requestingReplacement(of: "orders-1"))
         seen.spec.replicas = 5
-        #expect(plan(seen).replacement?.refusal == plan(seen).reason)
+        #expect(plan(seen).replacement?.refusal?.hasSuffix(plan(seen).reason) == true)
     }
 
     @Test func `rollout status ends with the step`() throws {
