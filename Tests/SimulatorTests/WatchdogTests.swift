@@ -8,19 +8,23 @@ import simulate
     func `a process in an endless loop is reported as exceeding its CPU time limit`() async throws {
         let loop = try Program("/bin/sh", ["-c", "while :; do :; done"])
         defer { loop.signal(SIGKILL) }
-        let watchdog = Watchdog(pid: loop.pid, cpuLimit: .milliseconds(10))
-        try await eventually("it times out", within: .seconds(120)) { watchdog.timeout != nil }
-        #expect(watchdog.timeout?.hasSuffix("of CPU time") == true)
+        var watchdog = Watchdog(pid: loop.pid, cpuLimit: .milliseconds(10))
+        try await eventually("it times out", within: .seconds(120)) {
+            watchdog.check()?.hasSuffix("of CPU time") == true
+        }
     }
 
-    @Test
-    func `a sleeping process is reported as exceeding its wall clock limit, not its CPU limit`()
-        async throws
-    {
+    @Test func `a process that no longer runs is reported as making no progress`() async throws {
         let sleeper = try Program("/bin/sleep", ["600"])
         defer { sleeper.signal(SIGKILL) }
-        let watchdog = Watchdog(pid: sleeper.pid, cpuLimit: .seconds(1), wallLimit: .seconds(2))
-        try await eventually("it times out", within: .seconds(120)) { watchdog.timeout != nil }
-        #expect(watchdog.timeout == "timed out after 2s")
+        var watchdog = Watchdog(pid: sleeper.pid, cpuLimit: .seconds(1), idleLimit: .seconds(2))
+        try await eventually("it times out", within: .seconds(120)) {
+            watchdog.check() == "timed out after 2s without progress"
+        }
+    }
+
+    @Test func `a process that got a little CPU time in an hour is not reported`() {
+        var watchdog = Watchdog(pid: getpid())
+        #expect(watchdog.check(at: .now + .seconds(3600)) == nil)
     }
 }

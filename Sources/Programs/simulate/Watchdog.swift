@@ -4,29 +4,33 @@ import Glibc
 package struct Watchdog {
     private let pid: Int32
     private let cpuLimit: Duration
-    private let wallLimit: Duration
+    private let idleLimit: Duration
     private let cpuAtStart: Duration
-    private let start = ContinuousClock.now
+    /// The CPU time that was last seen, and when it was first seen.
+    private var progress: (cpu: Duration, at: ContinuousClock.Instant)
 
-    /// Both limits count from now. `cpuLimit` catches an endless loop, and `wallLimit` a deadlock.
+    /// `cpuLimit` counts from now, and catches an endless loop. `idleLimit` is the longest time in
+    /// which the process may not run at all, and catches a deadlock.
     package init(
         pid: Int32,
         cpuLimit: Duration = .seconds(120),
-        wallLimit: Duration = .seconds(600)
+        idleLimit: Duration = .seconds(600)
     ) {
         self.pid = pid
         self.cpuLimit = cpuLimit
-        self.wallLimit = wallLimit
+        self.idleLimit = idleLimit
         cpuAtStart = Self.cpuTime(of: pid) ?? .zero
+        progress = (cpuAtStart, .now)
     }
 
     /// Names the limit that the process has exceeded, if any.
-    package var timeout: String? {
-        if let used = Self.cpuTime(of: pid), used - cpuAtStart > cpuLimit {
+    package mutating func check(at now: ContinuousClock.Instant = .now) -> String? {
+        if let used = Self.cpuTime(of: pid), used > progress.cpu { progress = (used, now) }
+        if progress.cpu - cpuAtStart > cpuLimit {
             return "timed out after \(cpuLimit.components.seconds)s of CPU time"
         }
-        guard ContinuousClock.now - start > wallLimit else { return nil }
-        return "timed out after \(wallLimit.components.seconds)s"
+        guard now - progress.at > idleLimit else { return nil }
+        return "timed out after \(idleLimit.components.seconds)s without progress"
     }
 
     /// Nil if the process has exited.

@@ -55,7 +55,7 @@ final class WorkerProcess {
             unread.removeSubrange(...end)
             if let report = take(line) { reports.append(report) }
         }
-        if let message = watchdog.timeout {
+        if let message = watchdog.check() {
             timeout = Violation("a seed ends", message)
             _ = kill(process.processIdentifier, SIGKILL)
         }
