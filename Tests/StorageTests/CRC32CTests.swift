@@ -27,7 +27,7 @@ import Testing
     }
 
     @Test func `hardware and table CRC-32C agree at every alignment and length`() {
-        let bytes: [UInt8] = (0..<80).map { UInt8(truncatingIfNeeded: $0 * 151) }
+        let bytes: [UInt8] = (0..<1_600).map { UInt8(truncatingIfNeeded: $0 * 151 + $0 / 256) }
         for start in 0..<8 {
             for end in start...bytes.count {
                 var fast = CRC32C(0xDEAD_BEEF)
