@@ -90,7 +90,10 @@ let store: [Target] = [
         name: "Keyspace",
         dependencies: ["Encoding", "EtcdProto", heaps, protobuf]
     ),
-    .target(name: "LMDBStore", dependencies: ["CLMDB", "CWriteback", "Keyspace", "Storage"]),
+    .target(
+        name: "LMDBStore",
+        dependencies: ["CLMDB", "CWriteback", "DiskIO", "Encoding", "Keyspace", "Storage"]
+    ),
     .target(
         name: "Member",
         dependencies: [
@@ -374,7 +377,8 @@ let tests: [Target] = [
     .testTarget(
         name: "KeyspaceTests",
         dependencies: [
-            "Keyspace", "EtcdProto", "TestKit", "LMDBStore", "KeyspaceDoubles", protobuf,
+            "CLMDB", "DiskIO", "Keyspace", "EtcdProto", "TestKit", "LMDBStore", "KeyspaceDoubles",
+            protobuf,
         ],
         exclude: ["Testdata"]
     ),
@@ -449,8 +453,9 @@ let tests: [Target] = [
     .testTarget(
         name: "EndToEndTests",
         dependencies: [
-            "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "Keyspace", "Member", "PKI", "TLS",
-            "TestKit", "etcd-member", "etcd-operator", "kubectl-etcd_operator", nioCore, nioPosix,
+            "DiskIO", "EtcdClient", "EtcdProto", "GRPC", "Keyspace", "LMDBStore", "Member", "PKI",
+            "TLS", "TestKit", "etcd-member", "etcd-operator", "kubectl-etcd_operator", nioCore,
+            nioPosix,
             protobuf,
         ],
         exclude: ["Testdata"]

@@ -407,7 +407,8 @@ import Testing
         }
         #expect(error?.kind == .notFound)
         #expect(
-            error?.description == "backend /nonexistent/store: open: No such file or directory"
+            error?.description
+                == "backend /nonexistent/store: list store: No such file or directory"
         )
     }
 }

@@ -94,18 +94,18 @@ import Testing
             var backend = try filled(directory)
             try backend.writeCompactCopy()
             backend.close()
-            let copy = "\(directory)/data.mdb.compact"
+            let copy = "\(directory)/rows.mdb.compact"
             let files = FileManager.default
             switch step {
             case "half a copy":
                 let bytes = try readFile(copy)
                 try Data(bytes.prefix(bytes.count / 2)).write(to: URL(fileURLWithPath: copy))
             case "a copy": break
-            case "no lock": try files.removeItem(atPath: "\(directory)/lock.mdb")
+            case "no lock": try files.removeItem(atPath: "\(directory)/rows.mdb-lock")
             default:
-                try files.removeItem(atPath: "\(directory)/lock.mdb")
-                try files.removeItem(atPath: "\(directory)/data.mdb")
-                try files.moveItem(atPath: copy, toPath: "\(directory)/data.mdb")
+                try files.removeItem(atPath: "\(directory)/rows.mdb-lock")
+                try files.removeItem(atPath: "\(directory)/rows.mdb")
+                try files.moveItem(atPath: copy, toPath: "\(directory)/rows.mdb")
             }
             backend = try open(directory)
             #expect(try revisions(backend) == left)
@@ -122,7 +122,7 @@ import Testing
             let backend = try filled(directory)
             defer { backend.close() }
             // A directory occupies the copy's path.
-            let copy = "\(directory)/data.mdb.compact"
+            let copy = "\(directory)/rows.mdb.compact"
             try FileManager.default.createDirectory(
                 atPath: copy,
                 withIntermediateDirectories: false

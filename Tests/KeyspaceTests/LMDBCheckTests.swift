@@ -33,7 +33,7 @@ import Testing
         try backend.renewReader()
         let rows = try count(backend)
         backend.close()
-        return (try readFile(path + "/data.mdb"), rows)
+        return (try readFile(path + "/rows.mdb"), rows)
     }
 
     private static func count(_ backend: LMDBBackend) throws -> Int {
@@ -51,7 +51,7 @@ import Testing
     private func open(_ bytes: [UInt8]) throws -> Result<Int, BackendError> {
         let directory = try TemporaryDirectory("keyspace-check")
         defer { directory.remove() }
-        try Data(bytes).write(to: URL(fileURLWithPath: directory.path + "/data.mdb"))
+        try Data(bytes).write(to: URL(fileURLWithPath: directory.path + "/rows.mdb"))
         do {
             let backend = try LMDBBackend(directory: directory.path, mapSize: 64 << 20)
             defer { backend.close() }
@@ -69,14 +69,13 @@ import Testing
             try backend.renewReader()
             backend.close()
         }
-        try FileManager.default.removeItem(atPath: directory.path + "/data.mdb")
         let example = try Self.example(directory.path)
         #expect(try open(example.bytes).get() == example.rows)
         let backend = try LMDBBackend(directory: directory.path, mapSize: 64 << 20)
         try backend.writeCompactCopy()
         try backend.adoptCompactCopy()
         backend.close()
-        let packed = try readFile(directory.path + "/data.mdb")
+        let packed = try readFile(directory.path + "/rows.mdb")
         #expect(packed.count < example.bytes.count)
         #expect(try open(packed).get() == example.rows)
     }
@@ -99,8 +98,7 @@ import Testing
                 refused += 1
             }
         }
-        // Table pages and meta pages are checked. Free pages and the inside of large values are
-        // not.
+        // Free pages are not checked.
         #expect(refused > 20, "\(refused) of \(example.bytes.count / 4096)")
     }
 
@@ -185,7 +183,7 @@ import Testing
             try backend.commit(batch)
         }
         backend.close()
-        #expect(try open(try readFile(directory.path + "/data.mdb")).get() == 0)
+        #expect(try open(try readFile(directory.path + "/rows.mdb")).get() == 0)
     }
 
     @Test func `a store of LMDB 1.0 is reported as another format, and not as damaged`() throws {

@@ -6,8 +6,8 @@ import LMDBStore
 import TestKit
 import Testing
 
-/// A reader that opens the store in the middle of a defragmentation keeps a `lock.mdb` alive that
-/// describes the old `data.mdb`. LMDB selects a meta page by the transaction ID in that file.
+/// A reader that opens the store in the middle of a defragmentation keeps a `rows.mdb-lock` alive
+/// that describes the old `rows.mdb`. LMDB selects a meta page by the transaction ID in that file.
 @Suite struct StaleLockFileTests {
     private static let mapSize = 1 << 26
     /// `F_OFD_SETLK`. Unlike a plain record lock, it conflicts with LMDB's in the same process.
@@ -17,7 +17,7 @@ import Testing
     ///
     /// - Returns: The descriptor that holds the lock.
     private func lockAsReader(_ directory: String) throws -> Int32 {
-        let descriptor = unsafe Glibc.open(directory + "/lock.mdb", O_RDONLY | O_CLOEXEC)
+        let descriptor = unsafe Glibc.open(directory + "/rows.mdb-lock", O_RDONLY | O_CLOEXEC)
         var range = flock()
         range.l_type = Int16(F_RDLCK)
         range.l_len = 1
@@ -44,8 +44,8 @@ import Testing
         let reader = try lockAsReader(path)
         defer { _ = Glibc.close(reader) }
         let files = FileManager.default
-        try files.removeItem(atPath: "\(path)/data.mdb")
-        try files.moveItem(atPath: "\(path)/data.mdb.compact", toPath: "\(path)/data.mdb")
+        try files.removeItem(atPath: "\(path)/rows.mdb")
+        try files.moveItem(atPath: "\(path)/rows.mdb.compact", toPath: "\(path)/rows.mdb")
 
         let backend = try LMDBBackend(directory: path, mapSize: Self.mapSize)
         defer { backend.close() }

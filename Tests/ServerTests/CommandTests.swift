@@ -162,7 +162,7 @@ extension RunningMembers {
             return try await Program.run(program, arguments + more, directory: directory.path)
         }
 
-        @Test(arguments: [("lmdb", "store/data.mdb"), ("bbolt", "snap/db")])
+        @Test(arguments: [("lmdb", "store/rows.mdb"), ("bbolt", "snap/db")])
         func `a restore of several members gives each a copy of the database`(
             backend: String,
             file: String
@@ -195,7 +195,7 @@ extension RunningMembers {
         func `a database that was damaged after its restore is detected at startup`() async throws {
             try makeDatabase("bare.db")
             _ = try await run("snapshot", "restore", "bare.db", "--data-dir=d", "--skip-hash-check")
-            let file = try FileDisk().open(path("d/member/store/data.mdb"), .write)
+            let file = try FileDisk().open(path("d/member/store/rows.mdb"), .write)
             let size = Int(try file.size())
             try file.write([UInt8](repeating: 0xFF, count: size - 8_192), at: 8_192)
             let started = try await run(
@@ -212,7 +212,7 @@ extension RunningMembers {
         func `the leftovers of an interrupted restore do not block the next one`() async throws {
             try makeDatabase("bare.db")
             try FileDisk().createDirectory(path("d.restoring/member/store"))
-            let file = try FileDisk().open(path("d.restoring/member/store/data.mdb"), .create)
+            let file = try FileDisk().open(path("d.restoring/member/store/rows.mdb"), .create)
             file.close()
             let restored = try await run(
                 "snapshot",
@@ -273,7 +273,7 @@ extension RunningMembers {
             #expect(log.output.contains("DAMAGED"))
             #expect(log.output.contains("at byte"))
 
-            let data = "d/member/store/data.mdb"
+            let data = "d/member/store/rows.mdb"
             let size = try #require(try FileDisk().status(path(data))?.size)
             for page in stride(from: Int64(8192), to: size, by: 4096) {
                 for offset in 0..<64 { try flip(data, at: page + 16 + Int64(offset)) }

@@ -56,7 +56,9 @@ extension RunningMembers {
                 try await cluster.start(0)
                 let client = await cluster.client(0)
                 let value = String(repeating: "v", count: 1 << 20)
-                for _ in 0..<4 { _ = try await client.put(PutRequest("k", value)) }
+                for _ in 0..<3 { _ = try await client.put(PutRequest("k", value)) }
+                // It keeps the value file from being removed.
+                _ = try await client.put(PutRequest("live", String(value.prefix(1_000))))
                 var compaction = CompactionRequest()
                 compaction.revision = try await client.put(PutRequest("k", "v")).header.revision
                 compaction.physical = true

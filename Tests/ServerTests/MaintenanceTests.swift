@@ -265,9 +265,10 @@ extension RunningMembers {
                 let answers = try await take(await cluster.clientPort(0)) { _ in
                     if exchange(&hasWritten, with: true) { return true }
                     #expect(await spooled(cluster).isEmpty)
-                    try await fill(client, 100)
-                    try await eventually("the rest is in a file") {
-                        await !spooled(cluster).isEmpty
+                    // Each commit frees pages, which the snapshot keeps from being reused.
+                    try await eventually("the rest is in a file", within: .seconds(90)) {
+                        try await fill(client, 1)
+                        return await !spooled(cluster).isEmpty
                     }
                     return true
                 }
@@ -409,7 +410,9 @@ extension RunningMembers {
             try await TestCluster.with(size: 1) { cluster in
                 try await cluster.startAll()
                 let client = await cluster.client(0)
-                try await fill(client, 200)
+                // Too little to be reclaimed unasked, and a live value keeps its file.
+                try await fill(client, 70)
+                _ = try await client.put(PutRequest("live", String(repeating: "l", count: 1_000)))
                 var deletion = DeleteRangeRequest()
                 deletion.key = Data("snap/".utf8)
                 deletion.rangeEnd = Data("snap0".utf8)

@@ -112,7 +112,7 @@ extension RunningMembers {
             let data = directory.path + "/b.etcd"
             let slowSync = [
                 "-D", "-f", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
-                "-P", "\(data)/member/store.incoming/data.mdb",
+                "-P", "\(data)/member/store.incoming/rows.mdb",
                 "-e", "inject=fsync,fdatasync:delay_enter=6s:when=1",
             ]
             let flags = [

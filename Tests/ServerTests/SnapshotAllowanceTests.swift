@@ -46,17 +46,18 @@ import Testing
         let allowance = SnapshotAllowance(size: size, inUse: size / 2, quota: nil)
         #expect(allowance.verdict(size: size, pinned: size / 4) == .keepView)
         #expect(allowance.verdict(size: size, pinned: size / 4 + 1) == .releaseView)
-        #expect(allowance.verdict(size: size + 1, pinned: 0) == .releaseView)
+        #expect(allowance.verdict(size: size + 1, pinned: 1) == .releaseView)
+        #expect(allowance.verdict(size: size + 1, pinned: 0) == .keepView)
     }
 
     @Test func `a snapshot gives way before its view fills the quota`() {
         let size = 100 * Self.mebibyte
         let allowance = SnapshotAllowance(size: size, inUse: size, quota: size + 1000)
         #expect(allowance.verdict(size: size + 500, pinned: 500) == .keepView)
-        #expect(allowance.verdict(size: size + 501, pinned: 500) == .releaseView)
+        #expect(allowance.verdict(size: size + 501, pinned: 501) == .releaseView)
         #expect(allowance.verdict(size: size + 800, pinned: 800) == .abort)
         // New data fills it, with or without the snapshot.
-        #expect(allowance.verdict(size: size + 800, pinned: 10) == .releaseView)
+        #expect(allowance.verdict(size: size + 800, pinned: 10) == .keepView)
         let full = SnapshotAllowance(size: size, inUse: size, quota: size)
         #expect(full.verdict(size: size + 800, pinned: 800) == .releaseView)
     }

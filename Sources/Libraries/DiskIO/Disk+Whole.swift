@@ -39,6 +39,16 @@ extension Disk {
         return one.device == other.device && one.inode == other.inode
     }
 
+    /// The total size in bytes of the files in a directory and its subdirectories.
+    package func size(of folder: String) throws(DiskError) -> Int64 {
+        var sum: Int64 = 0
+        for name in try list(folder) {
+            guard let status = try status("\(folder)/\(name)") else { continue }
+            sum += status.isDirectory ? try size(of: "\(folder)/\(name)") : status.size
+        }
+        return sum
+    }
+
     /// Removes the path recursively, if it exists. Symbolic links are not followed, because their
     /// targets may not be ours. Not durable until the parent directory is synced.
     package func removeAll(_ path: String) throws(DiskError) {

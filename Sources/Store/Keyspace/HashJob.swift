@@ -5,6 +5,8 @@ import Encoding
 package struct HashJob: Sendable {
     let revision: Int64
     let compacted: Int64
+    /// Whether it goes on to the end of every bucket, so that the backend checks all of them.
+    let readsEverything: Bool
     /// The rows at or below the compacted revision that are hashed, in any order.
     let rows: [Revision]
     /// Rows that the backend may still have, but that are deleted; in any order.
@@ -15,7 +17,8 @@ package struct HashJob: Sendable {
     /// Hashes a view, which must have been opened right after the job was created, before any
     /// further commit or apply.
     package func run(on view: any BackendView) throws(BackendError) -> KeyspaceHash {
-        try run { body throws(BackendError) in try view.scan(.key, from: [], body) }
+        if readsEverything { try view.verify(Bucket.small) }
+        return try run { body throws(BackendError) in try view.scan(.key, from: [], body) }
     }
 
     /// - Parameter scan: Scans the `key` bucket in order until the body returns false. It may see a
@@ -32,7 +35,7 @@ package struct HashJob: Sendable {
             guard let row = RecordKey(key) else {
                 fatalError("bucket key has a record whose key is not a revision")
             }
-            guard row.revision.main <= revision else { return false }
+            guard row.revision.main <= revision else { return readsEverything }
             last = row
             if counted.includes(row) {
                 checksum.update(key)

@@ -46,6 +46,7 @@ package struct HashWalk {
         return HashJob(
             revision: revision,
             compacted: compacted,
+            readsEverything: !isOfCompaction,
             rows: isAnyValid ? valid : surviving,
             deleted: keyspace.pending.deletedRows,
             pending: keyspace.pending.records

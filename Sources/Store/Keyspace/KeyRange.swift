@@ -23,7 +23,7 @@ package struct KeyRange: Sendable, Hashable {
         self.init(key: key.span, rangeEnd: rangeEnd.span)
     }
 
-    init(key: Span<UInt8>, rangeEnd: Span<UInt8>) {
+    package init(key: Span<UInt8>, rangeEnd: Span<UInt8>) {
         from = [UInt8](copying: key)
         if rangeEnd.isEmpty {
             end = .single

@@ -32,7 +32,7 @@ extension Keyspace {
     package func get(_ request: RangeRequest, _ body: RecordParts) throws(EtcdError) {
         counters.ranges += 1
         guard let version = try findVersion(for: request, current: revision) else { return }
-        withRecord(version) { record, fields in
+        withRecord(version, needsValue: !request.keysOnly) { record, fields in
             fields.split(record, omittingValue: request.keysOnly, body)
         }
     }

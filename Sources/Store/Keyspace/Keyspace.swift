@@ -173,9 +173,13 @@ package final class Keyspace {
 
     /// Calls `body` with the stored bytes of an indexed version. A failed read is fatal: the disk
     /// or the index is corrupt.
-    func withRecord(_ revision: Revision, _ body: (Span<UInt8>, RecordFields) -> Void) {
+    func withRecord(
+        _ revision: Revision,
+        needsValue: Bool = true,
+        _ body: (Span<UInt8>, RecordFields) -> Void
+    ) {
         do throws(BackendError) {
-            try pending.withRecord(revision, orFrom: backend, body)
+            try pending.withRecord(revision, needsValue: needsValue, orFrom: backend, body)
         } catch {
             fatalError("cannot read revision \(revision): \(error)")
         }

@@ -60,7 +60,7 @@ struct LoadedKeyspace {
         var failure: KeyspaceError?
         var checker = RecordValidator()
         do throws(BackendError) {
-            try backend.scan(.key, from: []) { key, value in
+            try backend.scanOutlines { key, value in
                 do throws(KeyspaceError) {
                     let (row, fields) = try checker.check(key, value)
                     rows.add(value.extracting(fields.key), row, fields)

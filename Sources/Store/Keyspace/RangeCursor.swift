@@ -59,7 +59,7 @@ package struct RangeCursor {
             }
             wanted -= 1
             prefetched = max(prefetched - 1, 0)
-            keyspace.withRecord(version) { record, fields in
+            keyspace.withRecord(version, needsValue: !request.keysOnly) { record, fields in
                 bytesLeft -= record.count
                 fields.split(record, omittingValue: request.keysOnly, body)
             }

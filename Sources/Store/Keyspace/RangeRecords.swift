@@ -78,7 +78,7 @@ package struct RangeRecords: Sendable {
                 continue
             }
             if pauses, keyspace.isCold(version) { return false }
-            keyspace.withRecord(version) { record, fields in
+            keyspace.withRecord(version, needsValue: needsNextValue) { record, fields in
                 bytesLeft -= record.count
                 take(record, fields, body)
             }
@@ -102,7 +102,9 @@ package struct RangeRecords: Sendable {
         guard let pending else { fatalError("the range was not detached from its keyspace") }
         while let version = nextVersion() {
             if passIndexed(to: body) != nil { continue }
-            try pending.withRecord(version, orFrom: view) { take($0, $1, body) }
+            try pending.withRecord(version, needsValue: needsNextValue, orFrom: view) {
+                take($0, $1, body)
+            }
         }
         self.pending = nil
     }
@@ -113,6 +115,9 @@ package struct RangeRecords: Sendable {
         unread = selection?.takeFirst(Keyspace.prefetchedPerRange)[...] ?? []
         return unread.first
     }
+
+    /// A record that is read for its rank may be sorted by its value.
+    private var needsNextValue: Bool { !omitsValues || unread.isEmpty }
 
     /// Passes the next record if the index had all of it, and returns its size.
     private mutating func passIndexed(to body: RecordParts) -> Int? {

@@ -5,14 +5,15 @@ internal import Keyspace
 internal import Storage
 internal import Synchronization
 
-/// Defragments an LMDB store by replacing `data.mdb` with a compacted copy, `data.mdb.compact`.
+/// Defragments an LMDB store by replacing `rows.mdb` with a compacted copy, `rows.mdb.compact`.
 ///
 /// The copy is synced, renamed over the original, and the directory is synced. Nothing is committed
-/// in between, so `data.mdb` is complete after any crash. `lock.mdb`, LMDB's reader table, is valid
-/// for only one data file and is removed before the rename: the next open creates a new one, and
-/// readers of the old file keep theirs.
+/// in between, so `rows.mdb` is complete after any crash. LMDB's lock file is valid for only one
+/// data file and is removed before the rename: the next open creates a new one, and readers of the
+/// old file keep theirs.
 struct CompactCopy {
     private let directory: String
+    private let original: String
     private let copy: String
 
     /// The copy is at most two such steps ahead of the disk.
@@ -25,9 +26,10 @@ struct CompactCopy {
         let code: Int32
     }
 
-    init(in directory: String) {
-        self.directory = directory
-        copy = directory + "/data.mdb.compact"
+    init(of folder: StoreFolder) {
+        directory = folder.path
+        original = folder.rows
+        copy = folder.rows + ".compact"
     }
 
     func discard() throws(BackendError) {
@@ -136,11 +138,11 @@ struct CompactCopy {
     }
 
     func adopt() throws(BackendError) {
-        let lock = directory + "/lock.mdb"
+        let lock = original + "-lock"
         if unsafe unlink(lock) != 0, errno != ENOENT {
             throw LMDBEnvironment.error(errno, "remove the lock file", lock)
         }
-        guard unsafe rename(copy, directory + "/data.mdb") == 0 else {
+        guard unsafe rename(copy, original) == 0 else {
             throw LMDBEnvironment.error(errno, "rename the defragmented copy", copy)
         }
         let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)

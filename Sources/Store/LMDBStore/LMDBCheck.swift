@@ -1,12 +1,14 @@
+internal import DiskIO
 internal import Glibc
 internal import Keyspace
 
-/// Validates the pages of `data.mdb` before LMDB opens it.
+/// Validates the pages of a file before LMDB opens it.
 ///
 /// LMDB trusts its pages, so a damaged one makes it abort or read arbitrary memory. The process
 /// would then crash-loop without ever reporting the corruption. This check visits each reachable
 /// page once and validates its number, type and entry bounds. No page may be used twice, or be both
-/// in use and free. The entries' contents are left to their readers.
+/// in use and free, and a search must lead to every row. The rows' contents are left to their
+/// readers.
 ///
 /// A page starts with its number (8 bytes), padding (2) and its type (2). Two offsets follow: the
 /// end of the entry pointers and the start of the entries. An overflow page has its page count
@@ -22,12 +24,12 @@ struct LMDBCheck: ~Copyable {
     }
 
     /// The flags of a leaf entry.
-    private enum Flag {
+    enum Flag {
         static let overflow = 0x01
         static let table = 0x02
     }
 
-    private enum Content {
+    enum Content {
         /// Lists of pages that may be used again, by transaction.
         case freePages
         /// The tables by name.
@@ -36,7 +38,7 @@ struct LMDBCheck: ~Copyable {
     }
 
     /// The 48 bytes that describe a table.
-    private struct Table {
+    struct Table {
         let flags: Int
         let depth: Int
         /// How many branch, leaf and overflow pages it claims to have.
@@ -47,7 +49,7 @@ struct LMDBCheck: ~Copyable {
         static let none = UInt64.max
     }
 
-    private struct Entry {
+    struct Entry {
         let offset: Int
         let keySize: Int
         let flags: Int
@@ -61,7 +63,7 @@ struct LMDBCheck: ~Copyable {
 
     private let directory: String
     private let descriptor: Int32
-    private var page: [UInt8] = []
+    private(set) var page: [UInt8] = []
     private var pageSize = 0
     /// The number of pages in the file.
     private var fileCount: UInt64 = 0
@@ -70,28 +72,25 @@ struct LMDBCheck: ~Copyable {
     /// A bit for each page of the file that is in use or free.
     private var taken: [UInt64] = []
 
-    /// Throws `.corrupted` for damage that would crash LMDB. A missing store, or one whose meta
-    /// pages LMDB itself rejects, is left to LMDB.
-    static func run(on directory: String) throws(BackendError) {
-        let descriptor = unsafe open(directory + "/data.mdb", O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else {
-            if errno == ENOENT { return }
-            throw LMDBEnvironment.error(errno, "check", directory)
-        }
-        var check = LMDBCheck(directory, descriptor)
+    /// Throws `.corrupted` for damage that would crash LMDB. A store whose meta pages LMDB itself
+    /// rejects is left to LMDB.
+    static func run(on file: String) throws(BackendError) {
+        var check = try LMDBCheck(file)
         _ = try check.run()
     }
 
     /// For a store that LMDB has rejected: whether it passes the check, or is one of LMDB 1.0.
-    static func rulesOutDamage(in directory: String) throws(BackendError) -> Bool {
-        let descriptor = unsafe open(directory + "/data.mdb", O_RDONLY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw LMDBEnvironment.error(errno, "check", directory) }
-        var check = LMDBCheck(directory, descriptor)
+    static func rulesOutDamage(in file: String) throws(BackendError) -> Bool {
+        var check = try LMDBCheck(file)
         if try check.hasNewerHead() { return true }
         return try check.run()
     }
 
-    private init(_ directory: String, _ descriptor: Int32) {
+    init(_ file: String) throws(BackendError) {
+        let (directory, descriptor) = (
+            Path.parent(of: file), unsafe open(file, O_RDONLY | O_CLOEXEC)
+        )
+        guard descriptor >= 0 else { throw LMDBEnvironment.error(errno, "check", directory) }
         self.directory = directory
         self.descriptor = descriptor
     }
@@ -102,13 +101,18 @@ struct LMDBCheck: ~Copyable {
     private mutating func run() throws(BackendError) -> Bool {
         guard let (free, tables) = try readHead() else { return false }
         _ = try walk(free, .freePages)
-        for table in try walk(tables, .tables) { _ = try walk(table, .rows) }
+        for (_, table) in try walk(tables, .tables) { _ = try walk(table, .rows) }
         return true
     }
 
     // MARK: Meta pages
 
     private static let magic: UInt32 = 0xBEEF_C0DE
+
+    /// Whether a file that begins with these bytes is one of LMDB 0.9.
+    static func isHead(_ bytes: [UInt8]) -> Bool {
+        bytes.count >= 20 && bytes.span.number(at: 16) == magic
+    }
 
     /// In LMDB 1.0, a page's header is 8 bytes longer, and the format's version is 3.
     private mutating func hasNewerHead() throws(BackendError) -> Bool {
@@ -117,7 +121,7 @@ struct LMDBCheck: ~Copyable {
     }
 
     /// Returns the free list and the main table from the newer meta page.
-    private mutating func readHead() throws(BackendError) -> (free: Table, tables: Table)? {
+    mutating func readHead() throws(BackendError) -> (free: Table, tables: Table)? {
         var info = stat()
         guard unsafe fstat(descriptor, &info) == 0 else {
             throw LMDBEnvironment.error(errno, "check", directory)
@@ -171,24 +175,30 @@ struct LMDBCheck: ~Copyable {
     // MARK: Trees
 
     /// Checks all pages of a table and returns the tables that it lists.
-    private mutating func walk(_ table: Table, _ content: Content) throws(BackendError) -> [Table] {
+    mutating func walk(_ table: Table, _ content: Content) throws(BackendError)
+        -> [(name: String, table: Table)]
+    {
         try checkDescriptor(of: table, content)
         guard table.root != Table.none else { return [] }
-        var named: [Table] = []
-        var open = [(page: table.root, depth: 1)]
-        while let (number, depth) = open.popLast() {
-            let kind = try readPage(number)
-            guard kind == (depth == table.depth ? Kind.leaf : Kind.branch) else {
-                throw damage("page \(number) has the wrong type")
-            }
-            let entries = try entries(of: number, isLeaf: kind == Kind.leaf)
-            guard entries.count > (kind == Kind.branch && content != .freePages ? 1 : 0) else {
-                throw damage("page \(number) has too few entries (\(entries.count))")
-            }
-            if kind == Kind.branch {
+        var named: [(name: String, table: Table)] = []
+        // A page's keys are at least `low`, and below `high`.
+        var open = [(page: table.root, depth: 1, low: [UInt8](), high: [UInt8]?.none)]
+        while let (number, depth, low, high) = open.popLast() {
+            let entries = try readEntries(of: number, isLeaf: depth == table.depth, content)
+            if depth < table.depth {
                 // The first child is read next: the kernel reads ahead, but never backwards.
-                open += entries.reversed().map { ($0.child, depth + 1) }
+                var end = high
+                for (index, entry) in entries.enumerated().reversed() {
+                    let start = index == 0 ? low : key(of: entry)
+                    open.append((entry.child, depth + 1, start, end))
+                    end = start
+                }
                 continue
+            }
+            if content != .freePages, let first = entries.first, let last = entries.last,
+                key(of: first).precedes(low) || high.map(key(of: last).precedes) == false
+            {
+                throw damage("the keys of page \(number) do not match its parent's")
             }
             // Collect these first, since reading them overwrites the page buffer.
             let large = entries.filter { $0.flags == Flag.overflow }
@@ -200,7 +210,9 @@ struct LMDBCheck: ~Copyable {
                 guard entries.allSatisfy({ $0.valueSize == 48 }) else {
                     throw damage("page \(number) has an invalid table descriptor")
                 }
-                named += entries.map { self.table(at: $0.value) }
+                named += entries.map {
+                    (String(decoding: key(of: $0), as: UTF8.self), self.table(at: $0.value))
+                }
             case .freePages:
                 try check(entries, of: number, may: [0, Flag.overflow])
                 guard entries.allSatisfy({ $0.keySize == 8 }) else {
@@ -219,6 +231,21 @@ struct LMDBCheck: ~Copyable {
         }
         return named
     }
+
+    mutating func readEntries(of number: UInt64, isLeaf: Bool, _ content: Content)
+        throws(BackendError) -> [Entry]
+    {
+        guard try readPage(number) == (isLeaf ? Kind.leaf : Kind.branch) else {
+            throw damage("page \(number) has the wrong type")
+        }
+        let entries = try entries(of: number, isLeaf: isLeaf)
+        guard entries.count > (!isLeaf && content != .freePages ? 1 : 0) else {
+            throw damage("page \(number) has too few entries (\(entries.count))")
+        }
+        return entries
+    }
+
+    private func key(of entry: Entry) -> [UInt8] { Array(page[entry.offset + 8..<entry.value]) }
 
     private func checkDescriptor(of table: Table, _ content: Content) throws(BackendError) {
         let isEmpty = table.root == Table.none
@@ -276,7 +303,7 @@ struct LMDBCheck: ~Copyable {
     }
 
     /// Checks the overflow pages of a large value and marks them as used.
-    private mutating func takeLarge(_ page: UInt64, size: Int) throws(BackendError) {
+    mutating func takeLarge(_ page: UInt64, size: Int) throws(BackendError) {
         try take(page)
         guard try read(16, at: Int(page) * pageSize), number(UInt64.self, at: 0) == page,
             Int(number(UInt16.self, at: 10)) & Kind.all == Kind.overflow
@@ -334,7 +361,7 @@ struct LMDBCheck: ~Copyable {
         taken[word] |= bit
     }
 
-    private mutating func readExactly(_ count: Int, of page: UInt64) throws(BackendError) {
+    mutating func readExactly(_ count: Int, of page: UInt64) throws(BackendError) {
         guard try read(count, at: Int(page) * pageSize) else {
             throw damage("page \(page) is truncated")
         }
@@ -361,7 +388,7 @@ struct LMDBCheck: ~Copyable {
         }
     }
 
-    private func damage(_ what: String) -> BackendError {
+    func damage(_ what: String) -> BackendError {
         BackendError(kind: .corrupted, operation: "check", path: directory, detail: what)
     }
 }

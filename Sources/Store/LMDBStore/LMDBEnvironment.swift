@@ -1,61 +1,81 @@
 internal import CLMDB
+internal import DiskIO
 internal import Glibc
 internal import Keyspace
 
 /// An open LMDB environment, shared by a backend and its views and closed with the last of them.
 @safe
 final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
-    let path: String
+    private let folder: StoreFolder
+    private let file: String
+    private let opened: FileStatus?
     let pointer: OpaquePointer
-    let tables: [MDB_dbi]
+    /// By `Table.rawValue`; nil for a table that the old format lacks.
+    private let handles: [MDB_dbi?]
     let cache = PageCache()
 
-    init(directory: String, mapSize: Int) throws(BackendError) {
-        path = directory
-        var opened = try unsafe Self.open(directory, mapSize)
-        let lockMatchesData: Bool
-        do throws(BackendError) {
-            lockMatchesData = try unsafe Self.lockMatchesData(opened, directory)
-        } catch {
-            unsafe mdb_env_close(opened)
-            throw error
-        }
-        if !lockMatchesData {
-            // A reader opened the files just as they were being replaced, leaving a stale lock
-            // file.
-            unsafe mdb_env_close(opened)
-            _ = unsafe unlink(directory + "/lock.mdb")
-            unsafe opened = try Self.open(directory, mapSize)
-        }
-        let created = unsafe opened
-        unsafe pointer = created
-        do throws(BackendError) {
-            tables = try unsafe Self.openTables(created, directory)
-        } catch {
-            unsafe mdb_env_close(created)
-            throw error
-        }
+    var path: String { folder.path }
+
+    private enum Tables {
+        case create, expect
+        /// A first start of 0.6.0 may have ended before it had created any.
+        case ofOldFormat
     }
 
-    /// Opens existing files without changing anything in them; a member may have them open.
-    init(readingOnly directory: String) throws(BackendError) {
-        path = directory
-        let created = try unsafe Self.create(directory)
-        unsafe pointer = created
+    /// Opens `rows.mdb` for writing.
+    convenience init(_ folder: StoreFolder, mapSize: Int) throws(BackendError) {
+        let flags = MDB_NOSUBDIR | MDB_NORDAHEAD
+        var pointer = try unsafe Self.open(folder.rows, folder.rows, flags, mapSize: mapSize)
+        if unsafe !Self.lockMatchesData(pointer) {
+            // A reader opened the files just as they were being replaced, leaving a stale lock
+            // file.
+            unsafe mdb_env_close(pointer)
+            _ = unsafe unlink(folder.rows + "-lock")
+            unsafe pointer = try Self.open(folder.rows, folder.rows, flags, mapSize: mapSize)
+        }
+        try unsafe self.init(pointer, folder.rows, folder, .expect)
+    }
+
+    /// Creates a file that no other process may open.
+    convenience init(creating file: String, in folder: StoreFolder, mapSize: Int)
+        throws(BackendError)
+    {
+        let flags = MDB_NOSUBDIR | MDB_NOLOCK | MDB_NOSYNC
+        try unsafe self.init(Self.open(file, file, flags, mapSize: mapSize), file, folder, .create)
+    }
+
+    /// Changes nothing in the file, which a member may have open.
+    convenience init(readingOnly file: String, in folder: StoreFolder) throws(BackendError) {
+        try unsafe self.init(
+            Self.open(file, file, MDB_NOSUBDIR | MDB_RDONLY),
+            file,
+            folder,
+            .expect
+        )
+    }
+
+    convenience init(oldFormatIn folder: StoreFolder, isAlone: Bool) throws(BackendError) {
+        let flags = MDB_RDONLY | (isAlone ? MDB_NOLOCK : 0)
+        let pointer = try unsafe Self.open(folder.path, folder.oldRows, flags)
+        try unsafe self.init(pointer, folder.oldRows, folder, .ofOldFormat)
+    }
+
+    private init(
+        _ pointer: OpaquePointer,
+        _ file: String,
+        _ folder: StoreFolder,
+        _ tables: Tables
+    ) throws(BackendError) {
         do throws(BackendError) {
-            let tableCount = UInt32(Bucket.allCases.count)
-            try unsafe Self.check(
-                mdb_env_set_maxdbs(created, tableCount),
-                "set table count",
-                directory
-            )
-            let flags = UInt32(MDB_NOTLS | MDB_RDONLY)
-            try unsafe Self.checkOpened(mdb_env_open(created, directory, flags, 0), directory)
-            tables = try unsafe Self.openTables(created, directory, isReadOnly: true)
+            handles = try unsafe Self.openTables(pointer, folder.path, tables)
+            opened = try folder.onDisk { () throws(DiskError) in try folder.disk.status(file) }
         } catch {
-            unsafe mdb_env_close(created)
+            unsafe mdb_env_close(pointer)
             throw error
         }
+        unsafe self.pointer = pointer
+        self.file = file
+        self.folder = folder
     }
 
     deinit { unsafe mdb_env_close(pointer) }
@@ -64,50 +84,67 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         unsafe try Self.begin(pointer, flags, operation, path)
     }
 
-    func openCursor(
-        _ transaction: OpaquePointer,
-        _ bucket: Bucket
-    ) throws(BackendError) -> OpaquePointer {
-        var opened: OpaquePointer?
-        let code = unsafe mdb_cursor_open(transaction, table(bucket), &opened)
-        try LMDBEnvironment.check(code, "open cursor on \(bucket.rawValue)", path)
-        guard let cursor = unsafe opened else {
-            throw LMDBEnvironment.error(ENOMEM, "open cursor on \(bucket.rawValue)", path)
-        }
-        return unsafe cursor
+    func has(_ table: Table) -> Bool { handles[table.rawValue] != nil }
+
+    func handle(of table: Table) -> MDB_dbi {
+        guard let handle = handles[table.rawValue] else { fatalError("no table \(table.name)") }
+        return handle
     }
 
-    /// Walks over rows as the transaction sees them.
-    func scan(
-        _ transaction: OpaquePointer,
-        _ bucket: Bucket,
-        from: [UInt8],
-        _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
-    ) throws(BackendError) {
-        let cursor = try unsafe openCursor(transaction, bucket)
-        defer { unsafe mdb_cursor_close(cursor) }
-        var pages = PageCache.Reader(cache)
-        var ahead: ReadAhead?
-        let result = unsafe from.withUnsafeBytes { from in
-            var key = unsafe LMDBEnvironment.value(from)
-            var value = unsafe MDB_val()
-            let first = unsafe from.isEmpty ? MDB_FIRST : MDB_SET_RANGE
-            var code = unsafe mdb_cursor_get(cursor, &key, &value, first)
-            while code == 0 {
-                if pages.isCold() {
-                    if ahead == nil { ahead = ReadAhead() }
-                    unsafe ahead?.pass(Int(bitPattern: value.mv_data), count: value.mv_size)
-                }
-                let keyBytes = unsafe LMDBEnvironment.bytes(key).bindMemory(to: UInt8.self)
-                let valueBytes = unsafe LMDBEnvironment.bytes(value).bindMemory(to: UInt8.self)
-                guard
-                    unsafe body(Span(_unsafeElements: keyBytes), Span(_unsafeElements: valueBytes))
-                else { return MDB_SUCCESS }
-                code = unsafe mdb_cursor_get(cursor, &key, &value, MDB_NEXT)
-            }
-            return code == MDB_NOTFOUND ? MDB_SUCCESS : code
+    /// False once the file was deleted or moved. Its path may then belong to another database.
+    var isInPlace: Bool {
+        guard let found = try? folder.disk.status(file) else { return false }
+        return (found.device, found.inode) == (opened?.device ?? 0, opened?.inode ?? 0)
+    }
+
+    /// Turning it on also makes the commits so far durable.
+    func setSyncing(_ isOn: Bool) throws(BackendError) {
+        let code = unsafe mdb_env_set_flags(pointer, UInt32(MDB_NOSYNC), isOn ? 0 : 1)
+        try Self.check(code, "set whether to sync", path)
+        if isOn { try unsafe Self.check(mdb_env_sync(pointer, 1), "sync", path) }
+    }
+
+    func manifest(in transaction: OpaquePointer) throws(BackendError) -> Manifest {
+        var cursor = try unsafe Cursor(.manifest, in: transaction, of: self)
+        defer { cursor.close() }
+        let name = Manifest.key
+        guard try cursor.find(name.span) else {
+            throw folder.damage("the manifest is missing")
         }
-        try LMDBEnvironment.check(result, "scan \(bucket.rawValue)", path)
+        return try cursor.withRow { key, row throws(BackendError) in
+            try RowCheck(folder, [:]).verify(row, key: key, in: .manifest)
+            return try Manifest(row.extracting(Row.valueStart...), in: path)
+        }
+    }
+
+    func lastManifest() throws(BackendError) -> Manifest {
+        let transaction = try unsafe begin(MDB_RDONLY, "read the manifest")
+        defer { unsafe mdb_txn_abort(transaction) }
+        return try unsafe manifest(in: transaction)
+    }
+
+    // MARK: Pages
+
+    var fileSize: Int64 {
+        var (info, statistics) = unsafe (MDB_envinfo(), MDB_stat())
+        guard unsafe mdb_env_info(pointer, &info) == 0,
+            unsafe mdb_env_stat(pointer, &statistics) == 0
+        else { return 0 }
+        return unsafe Int64(info.me_last_pgno + 1) * Int64(statistics.ms_psize)
+    }
+
+    /// The size of the pages in use, including the main table and the two meta pages. The rest of
+    /// the file is free for reuse.
+    func bytesInUse(_ transaction: OpaquePointer) throws(BackendError) -> Int64 {
+        var statistics = MDB_stat()
+        try unsafe Self.check(mdb_env_stat(pointer, &statistics), "count pages", path)
+        var pages = 2 + statistics.ms_branch_pages + statistics.ms_leaf_pages
+        for case let handle? in handles {
+            try unsafe Self.check(mdb_stat(transaction, handle, &statistics), "count pages", path)
+            pages += statistics.ms_branch_pages + statistics.ms_leaf_pages
+            pages += statistics.ms_overflow_pages
+        }
+        return Int64(pages) * Int64(statistics.ms_psize)
     }
 
     /// Lets the kernel read ahead while `body` runs, for a scan inside LMDB.
@@ -174,13 +211,35 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         return unsafe created
     }
 
+    /// - Parameters:
+    ///   - name: The file, or without `MDB_NOSUBDIR` its directory.
+    ///   - mapSize: Nil for that of the last writer.
     private static func open(
-        _ directory: String,
-        _ mapSize: Int
+        _ name: String,
+        _ file: String,
+        _ flags: Int32,
+        mapSize: Int? = nil
     ) throws(BackendError) -> OpaquePointer {
+        let directory = Path.parent(of: file)
         let created = try unsafe create(directory)
         do throws(BackendError) {
-            try unsafe configure(created, directory: directory, mapSize: mapSize)
+            let page = 65_536
+            let size = (max(mapSize ?? 0, page) + page - 1) / page * page
+            if mapSize != nil {
+                try unsafe check(mdb_env_set_mapsize(created, size), "set map size", directory)
+            }
+            let tableCount = UInt32(Table.allCases.count)
+            try unsafe check(mdb_env_set_maxdbs(created, tableCount), "set table count", directory)
+            let code = unsafe mdb_env_open(created, name, UInt32(flags | MDB_NOTLS), 0o600)
+            guard code != ENOMEM || mapSize == nil else {
+                throw BackendError(
+                    kind: .noAddressSpace,
+                    operation: "map \(size >> 20) MiB of address space",
+                    path: directory,
+                    detail: "cannot allocate memory"
+                )
+            }
+            try checkOpened(code, file)
         } catch {
             unsafe mdb_env_close(created)
             throw error
@@ -188,76 +247,55 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
         return unsafe created
     }
 
-    /// Whether `lock.mdb` records the last transaction of this `data.mdb`. With another file's
+    /// Whether the lock file records the last transaction of this data file. With another file's
     /// lock, LMDB could take the older meta page for the newer and overwrite the newer.
-    private static func lockMatchesData(
-        _ environment: OpaquePointer,
-        _ directory: String
-    ) throws(BackendError) -> Bool {
+    private static func lockMatchesData(_ environment: OpaquePointer) -> Bool {
         var info = unsafe MDB_envinfo()
-        try unsafe check(mdb_env_info(environment, &info), "read environment info", directory)
-        let transaction = try unsafe begin(environment, MDB_RDONLY, "begin reading", directory)
+        var transaction: OpaquePointer?
+        // After a failure, opening the tables reports it.
+        guard unsafe mdb_env_info(environment, &info) == 0,
+            unsafe mdb_txn_begin(environment, nil, UInt32(MDB_RDONLY), &transaction) == 0
+        else { return true }
         defer { unsafe mdb_txn_abort(transaction) }
         return unsafe mdb_txn_id(transaction) == info.me_last_txnid
     }
 
-    private static func configure(
-        _ environment: OpaquePointer,
-        directory: String,
-        mapSize: Int
-    ) throws(BackendError) {
-        let page = 65_536
-        let size = (max(mapSize, page) + page - 1) / page * page
-        try unsafe check(mdb_env_set_mapsize(environment, size), "set map size", directory)
-        let tableCount = UInt32(Bucket.allCases.count)
-        try unsafe check(mdb_env_set_maxdbs(environment, tableCount), "set table count", directory)
-        let flags = UInt32(MDB_NOTLS | MDB_NORDAHEAD)
-        let code = unsafe mdb_env_open(environment, directory, flags, 0o600)
-        guard code != ENOMEM else {
-            throw BackendError(
-                kind: .noAddressSpace,
-                operation: "map \(size >> 20) MiB of address space",
-                path: directory,
-                detail: "cannot allocate memory"
-            )
-        }
-        try checkOpened(code, directory)
-    }
-
     /// LMDB rejects a file of another format with the same codes as a damaged one.
-    private static func checkOpened(_ code: Int32, _ directory: String) throws(BackendError) {
+    private static func checkOpened(_ code: Int32, _ file: String) throws(BackendError) {
+        let directory = Path.parent(of: file)
         guard code == MDB_INVALID || code == MDB_VERSION_MISMATCH,
-            try LMDBCheck.rulesOutDamage(in: directory)
+            try LMDBCheck.rulesOutDamage(in: file)
         else { return try check(code, "open", directory) }
-        let detail = "the files are not damaged, but have the format of another version of LMDB"
+        let detail = "the files are not damaged, but another version of LMDB wrote them"
         throw BackendError(kind: .otherFormat, operation: "open", path: directory, detail: detail)
     }
 
     private static func openTables(
         _ environment: OpaquePointer,
         _ directory: String,
-        isReadOnly: Bool = false
-    ) throws(BackendError) -> [MDB_dbi] {
-        let transaction = try unsafe begin(
-            environment,
-            isReadOnly ? MDB_RDONLY : 0,
-            "begin opening tables",
-            directory
-        )
-        let flags = UInt32(isReadOnly ? 0 : MDB_CREATE)
-        var tables: [MDB_dbi] = []
-        for bucket in Bucket.allCases {
-            var table: MDB_dbi = 0
-            let name = bucket.rawValue
-            let code = unsafe mdb_dbi_open(transaction, name, flags, &table)
+        _ tables: Tables
+    ) throws(BackendError) -> [MDB_dbi?] {
+        let flags = tables == .create ? 0 : MDB_RDONLY
+        let transaction = try unsafe begin(environment, flags, "begin opening tables", directory)
+        var main = MDB_stat()
+        let isBlank = unsafe mdb_env_stat(environment, &main) == 0 && main.ms_depth == 0
+        var handles: [MDB_dbi?] = []
+        for table in Table.allCases {
+            guard tables != .ofOldFormat || table != .manifest && !isBlank else {
+                handles.append(nil)
+                continue
+            }
+            var handle: MDB_dbi = 0
+            let creation = UInt32(tables == .create ? MDB_CREATE : 0)
+            let code = unsafe mdb_dbi_open(transaction, table.name, creation, &handle)
             if code != 0 {
                 unsafe mdb_txn_abort(transaction)
-                throw error(code, "open table \(name)", directory)
+                throw error(code, "open table \(table.name)", directory)
             }
-            tables.append(table)
+            handles.append(handle)
         }
         try unsafe check(mdb_txn_commit(transaction), "commit tables", directory)
-        return tables
+        return handles
     }
 
     private static func begin(
@@ -276,21 +314,6 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     }
 
     // MARK: C interop
-
-    func table(_ bucket: Bucket) -> MDB_dbi {
-        switch bucket {
-        case .key: tables[0]
-        case .meta: tables[1]
-        case .lease: tables[2]
-        case .alarm: tables[3]
-        case .cluster: tables[4]
-        case .members: tables[5]
-        case .membersRemoved: tables[6]
-        case .auth: tables[7]
-        case .authUsers: tables[8]
-        case .authRoles: tables[9]
-        }
-    }
 
     static func value(_ bytes: UnsafeRawBufferPointer) -> MDB_val {
         unsafe MDB_val(
@@ -333,7 +356,7 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
             case EACCES, EPERM, EROFS: .permissionDenied
             case ENOENT: .notFound
             case MDB_CORRUPTED, MDB_PAGE_NOTFOUND, MDB_INVALID, MDB_VERSION_MISMATCH, MDB_KEYEXIST,
-                MDB_NOTFOUND, MDB_PANIC:
+                MDB_NOTFOUND, MDB_INCOMPATIBLE, MDB_PANIC:
                 .corrupted
             case MDB_BAD_VALSIZE: .badKey
             default: .other

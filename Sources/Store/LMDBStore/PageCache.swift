@@ -58,15 +58,41 @@ final class PageCache: Sendable {
         _ = unsafe madvise(UnsafeMutableRawPointer(bitPattern: start), size, advice)
     }
 
+    /// Asks for a value and the bytes after it, for a reader that goes through a file in order.
+    static func requestAfter(_ value: UnsafeRawBufferPointer) {
+        let (address, chunk) = (Int(bitPattern: value.baseAddress), 256 << 10)
+        guard address / chunk != (address + value.count) / chunk else { return }
+        advise(MADV_WILLNEED, address, value.count + 2 * chunk)
+    }
+
     private static func touch(_ value: UnsafeRawBufferPointer, at offset: Int) {
         guard offset < value.count, let base = value.baseAddress else { return }
         unsafe clmdb_touch(base + offset)
     }
 }
 
+/// Reads ahead for a scan while the cache is cold, in the rows and in the value files.
+struct ScanAhead {
+    private var pages: PageCache.Reader
+    private var rows: ReadAhead?
+    private var values: ReadAhead?
+
+    init(_ cache: PageCache) { pages = PageCache.Reader(cache) }
+
+    mutating func pass(row: UnsafeRawBufferPointer) {
+        guard pages.isCold() else { return }
+        if rows == nil { (rows, values) = (ReadAhead(), ReadAhead()) }
+        rows?.pass(Int(bitPattern: row.baseAddress), count: row.count)
+    }
+
+    mutating func pass(value: UnsafeRawBufferPointer) {
+        values?.pass(Int(bitPattern: value.baseAddress), count: value.count)
+    }
+}
+
 /// Asks for the parts of the file around the rows that a scan passes. Rows that were written
 /// together are neighbors there, and in a file that was filled or defragmented at once, all are.
-struct ReadAhead {
+private struct ReadAhead {
     /// The chunks that were asked for lately, each at its number modulo the count.
     private var asked = [Int](repeating: 0, count: 64)
     private var last = 0

@@ -1,42 +1,60 @@
 internal import CLMDB
 internal import Keyspace
+internal import Storage
+internal import Synchronization
 
-/// An open write transaction. Only the thread that began it may use it.
+/// An open write transaction, which keeps the manifest in step with the rows. Only the thread that
+/// began it may use it, and that must call `end`.
 @safe
 final class WriteTransaction {
     private let environment: LMDBEnvironment
-    private let transaction: OpaquePointer
-    private let rows: MDB_dbi
+    private let database: Database
+    /// Nil once it has ended.
+    private var transaction: OpaquePointer?
+    private var records: Cursor
+    /// Nil if every record must stay in its row.
+    private let values: ValueWriter?
+    private let check: RowCheck
+    var manifest: Manifest
+    /// The row that is being built.
+    private var row: [UInt8] = []
 
-    /// Commits what `body` has written, or nothing if it throws.
-    static func run(
-        in environment: LMDBEnvironment,
-        _ body: (WriteTransaction) throws(BackendError) -> Void
+    var hasValueFiles: Bool { values != nil }
+
+    init(
+        _ environment: LMDBEnvironment,
+        _ database: Database,
+        _ manifest: Manifest,
+        _ values: ValueWriter?
     ) throws(BackendError) {
         // An external reader that was killed keeps its slot, which pins every page freed since.
-        try unsafe LMDBEnvironment.check(
-            mdb_reader_check(environment.pointer, nil),
-            "clear stale readers",
-            environment.path
-        )
-        let open = try WriteTransaction(environment)
+        let code = unsafe mdb_reader_check(environment.pointer, nil)
+        try LMDBEnvironment.check(code, "clear stale readers", environment.path)
+        let begun = try unsafe environment.begin(0, "begin writing")
         do throws(BackendError) {
-            try body(open)
+            records = try unsafe Cursor(.key, in: begun, of: environment)
         } catch {
-            unsafe mdb_txn_abort(open.transaction)
+            unsafe mdb_txn_abort(begun)
             throw error
         }
-        try unsafe LMDBEnvironment.check(
-            mdb_txn_commit(open.transaction),
-            "commit",
-            environment.path
-        )
+        unsafe transaction = begun
+        self.environment = environment
+        self.database = database
+        self.manifest = manifest
+        self.values = values
+        check = RowCheck(database.folder, [:])
     }
 
-    private init(_ environment: LMDBEnvironment) throws(BackendError) {
-        self.environment = environment
-        rows = environment.table(.key)
-        unsafe transaction = try environment.begin(0, "begin writing")
+    func commit() throws(BackendError) {
+        let (key, bytes) = (Manifest.key, manifest.bytes)
+        try put(key.span, bytes.span, in: .manifest)
+        let code = unsafe mdb_txn_commit(transaction.take())
+        try LMDBEnvironment.check(code, "commit", environment.path)
+    }
+
+    /// Discards the writes, unless they were committed. LMDB closes the cursors.
+    func end() {
+        if let open = unsafe transaction.take() { unsafe mdb_txn_abort(open) }
     }
 
     func apply(_ batch: WriteBatch) throws(BackendError) {
@@ -46,65 +64,139 @@ final class WriteTransaction {
             record.key.append(to: &key)
             try append(key.span, record.value.span)
         }
-        for row in batch.deletions {
+        for deleted in batch.deletions {
             key.removeAll(keepingCapacity: true)
-            row.append(to: &key)
-            try delete(key.span, from: .key, rows)
+            deleted.append(to: &key)
+            try deleteRecord(key.span, of: deleted)
         }
         for write in batch.writes {
-            let table = environment.table(write.bucket)
             if let value = write.value {
-                try put(write.key.span, value.span, into: write.bucket, table, flags: 0)
+                try put(write.key.span, value.span, in: Table(write.bucket))
             } else {
-                try delete(write.key.span, from: write.bucket, table)
+                try change(write.key.span, in: Table(write.bucket)) {
+                    cursor,
+                    exists throws(BackendError) in
+                    if exists { try cursor.delete() }
+                }
             }
         }
     }
 
-    /// Adds a row to the end of the `key` bucket.
-    func append(_ key: Span<UInt8>, _ value: Span<UInt8>) throws(BackendError) {
-        try put(key, value, into: .key, rows, flags: MDB_APPEND)
+    // MARK: Table `key`
+
+    /// Adds a row to the end of the table.
+    func append(_ key: Span<UInt8>, _ record: Span<UInt8>) throws(BackendError) {
+        let fields = RecordFields(record)
+        let keyChecksum = Row.keyChecksum(key, clientKey: record.extracting(fields?.key ?? 0..<0))
+        var row = exchange(&self.row, with: [])
+        if let values, let fields, fields.value.count >= Row.largeValueBytes {
+            let place = try values.append(record, checksum: record.checksum, to: &manifest)
+            Row.begin(&row, keyChecksum: keyChecksum, place: place)
+            fields.split(record, omittingValue: true) { before, after in
+                row.append(copying: before)
+                row.append(copying: after)
+            }
+        } else {
+            Row.begin(&row, keyChecksum: keyChecksum, place: nil)
+            row.append(copying: record)
+        }
+        manifest.totals[Table.key.rawValue].add(Row.seal(&row, key: key, in: .key))
+        try records.put(key, row.span, flags: MDB_APPEND)
+        self.row = row
     }
 
-    private func put(
+    private func deleteRecord(_ key: Span<UInt8>, of deleted: RecordKey) throws(BackendError) {
+        // The index only deletes rows that exist.
+        guard try records.find(key) else {
+            throw database.folder.damage("the row of revision \(deleted.revision.main) is missing")
+        }
+        try records.withRow { key, row throws(BackendError) in try forgetRecord(row, key: key) }
+        try records.delete()
+    }
+
+    private func forgetRecord(_ row: Span<UInt8>, key: Span<UInt8>) throws(BackendError) {
+        try check.verify(row, key: key, in: .key)
+        manifest.totals[Table.key.rawValue].remove(Row.checksum(of: row))
+        if let place = Row.place(in: row) { manifest.files[place.file]?.live -= Int(place.length) }
+    }
+
+    /// Copies records out of the round's files until the budget is spent. Each is checked, and
+    /// keeps its checksum.
+    ///
+    /// - Returns: The row to go on with; nil at the end of the table.
+    func move(from round: Reclaiming, budget: Int) throws(BackendError) -> [UInt8]? {
+        guard let values else { fatalError("no record can be moved without value files") }
+        let check = RowCheck(database.folder, database.files.withLock { $0 })
+        var (left, key, moved) = (budget, [UInt8](), [UInt8]())
+        var hasRow = try records.seek(round.next.span)
+        while hasRow, left > 0 {
+            left -= Reclaiming.rowCost
+            let isMoved = try records.withRow { found, row throws(BackendError) -> Bool in
+                guard let old = Row.place(in: row), round.files.contains(old.file) else {
+                    return false
+                }
+                try forgetRecord(row, key: found)
+                let place = try unsafe check.withRecord(
+                    at: old,
+                    key: found,
+                    prepare: PageCache.requestAfter
+                ) { record in
+                    Result { () throws(BackendError) in
+                        try values.append(record, checksum: old.checksum, to: &manifest)
+                    }
+                }
+                Row.begin(&moved, keyChecksum: Row.keyChecksum(of: row), place: try place.get())
+                moved.append(copying: row.extracting(Row.outlineStart(in: row)...))
+                key.replace(with: found)
+                left -= Int(old.length)
+                return true
+            }
+            if isMoved {
+                manifest.totals[Table.key.rawValue].add(Row.seal(&moved, key: key.span, in: .key))
+                try records.put(key.span, moved.span, flags: MDB_CURRENT)
+            }
+            hasRow = try records.next()
+        }
+        return hasRow
+            ? try records.withRow { key, _ throws(BackendError) in [UInt8](copying: key) } : nil
+    }
+
+    // MARK: Other tables
+
+    func put(_ key: Span<UInt8>, _ value: Span<UInt8>, in table: Table) throws(BackendError) {
+        var row = [UInt8](repeating: 0, count: Row.valueStart)
+        row.append(copying: value)
+        let checksum = Row.seal(&row, key: key, in: table)
+        try change(key, in: table) { cursor, _ throws(BackendError) in try cursor.put(key, row.span)
+        }
+        if table != .manifest { manifest.totals[table.rawValue].add(checksum) }
+    }
+
+    /// Takes the row out of the total, if it exists, so that `body` can replace or delete it.
+    private func change(
         _ key: Span<UInt8>,
-        _ value: Span<UInt8>,
-        into bucket: Bucket,
-        _ table: MDB_dbi,
-        flags: Int32
+        in table: Table,
+        _ body: (Cursor, _ exists: Bool) throws(BackendError) -> Void
     ) throws(BackendError) {
-        try checkLength(key.count, in: bucket)
-        let code = unsafe key.withUnsafeBytes { key in
-            unsafe value.withUnsafeBytes { value in
-                var key = unsafe LMDBEnvironment.value(key)
-                var value = unsafe LMDBEnvironment.value(value)
-                return unsafe mdb_put(transaction, table, &key, &value, UInt32(flags))
+        guard let transaction = unsafe transaction else { fatalError("the transaction has ended") }
+        try checkLength(key.count, in: table)
+        var cursor = try unsafe Cursor(table, in: transaction, of: environment)
+        defer { cursor.close() }
+        let exists = try cursor.find(key)
+        if exists, table != .manifest {
+            try cursor.withRow { key, row throws(BackendError) in
+                try check.verify(row, key: key, in: table)
+                manifest.totals[table.rawValue].remove(Row.checksum(of: row))
             }
         }
-        guard code != MDB_SUCCESS else { return }
-        try LMDBEnvironment.check(code, "put into \(bucket.rawValue)", environment.path)
+        try body(cursor, exists)
     }
 
-    private func delete(
-        _ key: Span<UInt8>,
-        from bucket: Bucket,
-        _ table: MDB_dbi
-    ) throws(BackendError) {
-        try checkLength(key.count, in: bucket)
-        let code = unsafe key.withUnsafeBytes { key in
-            var key = unsafe LMDBEnvironment.value(key)
-            return unsafe mdb_del(transaction, table, &key, nil)
-        }
-        // A missing `key` row means corruption, since the index only deletes rows that exist.
-        guard code != MDB_NOTFOUND || bucket == .key else { return }
-        try LMDBEnvironment.check(code, "delete from \(bucket.rawValue)", environment.path)
-    }
-
-    private func checkLength(_ length: Int, in bucket: Bucket) throws(BackendError) {
+    private func checkLength(_ length: Int, in table: Table) throws(BackendError) {
         guard length == 0 || length > LMDBBackend.maximalKeySize else { return }
         throw BackendError(
             kind: .badKey,
-            operation: "write to \(bucket.rawValue)",
+            operation: "write to \(table.name)",
             path: environment.path,
             detail: "key length \(length) is not between 1 and \(LMDBBackend.maximalKeySize) bytes"
         )

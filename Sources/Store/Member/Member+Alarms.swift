@@ -25,9 +25,12 @@ extension Member {
     }
 
     /// The backend's size once all applied entries are committed. Its files grow only by the
-    /// pending bytes that do not fit into free pages.
+    /// pending bytes that do not fit into free pages. Space that comes back by itself is not taken.
     var spaceTaken: Int64 {
-        max(backend.sizeOnDisk, backend.sizeInUse + Int64(keyspace.pendingBytes))
+        max(
+            backend.sizeOnDisk - backend.sizeReclaimable,
+            backend.sizeInUse + Int64(keyspace.pendingBytes)
+        )
     }
 
     /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each voter, leader or

@@ -122,7 +122,7 @@ enum CheckCommands {
         }
         if call.flags.isOn("in-process") {
             do throws(BackendError) {
-                let view = try LMDBView(readingOnly: directory)
+                let view = try StoreFolder(directory, on: call.disk).openView()
                 defer { view.close() }
                 return tell(StoreReport(view))
             } catch {
@@ -136,7 +136,7 @@ enum CheckCommands {
             print(
                 "verdict",
                 """
-                DAMAGED: the process reading \(directory)/data.mdb was killed by signal \(signal), \
+                DAMAGED: the process reading \(directory) was killed by signal \(signal), \
                 which indicates a damaged page; replace this member, or restore it from a backup
                 """
             )

@@ -27,6 +27,8 @@ enum HashCommand {
         let revision = Int64(call.flags.value("rev")) ?? 0
         // Leases have no history, so there is no count for an earlier revision.
         let leases = call.format == .json ? [try InspectCommand.leaseCount(in: view)] : []
+        // A keyspace cannot report damage.
+        if revision != 0 { try inBackend { () throws(BackendError) in try view.verify() } }
         let keyspace: Keyspace
         do throws(KeyspaceError) {
             // Avoid building a key index, which may not fit into memory.
@@ -61,13 +63,13 @@ enum HashCommand {
 
 /// Resolves an operand that is a data directory, its store directory, or a snapshot file.
 enum StorePath {
-    /// The directory that holds LMDB's files; nil if the operand is a file.
+    /// The directory that holds the database; nil if the operand is a file.
     static func store(of call: Command.Call) throws(Fatal) -> String? {
         let path = call.operand
         do throws(DiskError) {
             if try call.disk.status(path)?.isDirectory == false { return nil }
             for candidate in [path + "/member/store", path + "/store", path]
-            where try call.disk.status(candidate + "/data.mdb") != nil {
+            where try StoreFolder(candidate, on: call.disk).exists() {
                 return candidate
             }
         } catch {
@@ -75,14 +77,16 @@ enum StorePath {
         }
         throw Fatal(
             .failure,
-            "\(path) has no member/store/data.mdb",
+            "\(path) has no database in member/store",
             remedy: "specify an etcd-member data directory or a snapshot file"
         )
     }
 
     static func view(of call: Command.Call) throws(Fatal) -> any BackendView {
         if let store = try store(of: call) {
-            return try inBackend { () throws(BackendError) in try LMDBView(readingOnly: store) }
+            return try inBackend { () throws(BackendError) in
+                try StoreFolder(store, on: call.disk).openView()
+            }
         }
         let file = try call.open(call.operand)
         return try SnapshotCommands.view(of: file)

@@ -120,11 +120,11 @@ struct Restore {
         let source = call.path(call.operand)
         let status = try onDisk { () throws(DiskError) in try call.disk.status(source) }
         if status?.isDirectory == true {
-            let staged = try StagedDirectory(source, checksPages: false, on: call.disk)
+            var staged = try StagedDirectory(source, checksPages: false, on: call.disk)
             defer { staged.close() }
             for target in targets { try target.refuseIfUsed(on: call.disk) }
             return try build(isCompared: false) { work throws(Fatal) in
-                try fill(work, from: staged, at: source)
+                try fill(work, from: &staged, at: source)
             }
         }
         let file = try call.open(call.operand)
@@ -276,13 +276,10 @@ struct Restore {
     /// Moves the staged data before it changes it, so that a failure leaves none half restored.
     private func fill(
         _ work: String,
-        from staged: StagedDirectory,
+        from staged: inout StagedDirectory,
         at path: String
     ) throws(Fatal) -> SnapshotSummary {
-        try onDisk { () throws(DiskError) in
-            try call.disk.rename(path, to: work + "/member/store")
-            try call.disk.syncDirectory(Self.parent(of: path))
-        }
+        try staged.move(from: path, to: work + "/member/store", on: call.disk)
         let backend = staged.backend
         let summary = try inBackend { () throws(BackendError) in try staged.store.finish() }
         try starting { () throws(StartError) in
@@ -313,7 +310,7 @@ struct Restore {
         try inBackend { () throws(BackendError) in try backend.suspendSyncs() }
         let progress = ProgressLine("restoring", of: size)
         defer { progress.end() }
-        let data = try call.open(store + "/data.mdb")
+        let data = try call.open(StoreFolder(store, on: call.disk).rows)
         defer { data.close() }
         let isKept = form == .lmdb
         let summary: SnapshotSummary

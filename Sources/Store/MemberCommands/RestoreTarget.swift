@@ -98,7 +98,7 @@ struct RestoreTarget: Sendable {
         from source: RestoreTarget,
         on disk: any Disk
     ) throws(DiskError) {
-        for name in try disk.list(source.work + folder) where name != "lock.mdb" {
+        for name in try disk.list(source.work + folder) where !name.hasSuffix("-lock") {
             let file = try disk.open("\(work)\(folder)/\(name)", .create)
             let original = try disk.open("\(source.work)\(folder)/\(name)", .read)
             try file.syncing(orThrow: \.self) { () throws(DiskError) in

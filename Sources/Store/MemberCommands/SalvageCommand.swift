@@ -30,6 +30,12 @@ enum SalvageCommand {
                 "false",
                 "Use what is left of a damaged WAL or database. The last writes may be missing."
             ),
+            Flag(
+                "drop-damaged",
+                .boolean,
+                "false",
+                "Like --skip-damage, but also leave out the keys of damaged records, and name them."
+            ),
             Command.writeOut,
         ],
         examples: [
@@ -44,7 +50,8 @@ enum SalvageCommand {
             when: WallClock.text(milliseconds: WallClock.milliseconds()),
             incarnation: "the snapshot \(output)"
         )
-        let skipsDamage = call.flags.isOn("skip-damage")
+        let dropsDamaged = call.flags.isOn("drop-damaged")
+        let skipsDamage = dropsDamaged || call.flags.isOn("skip-damage")
         let directory = try DataDirectory(
             salvaging: path,
             stamp: stamp,
@@ -53,7 +60,10 @@ enum SalvageCommand {
         )
         let source = try SalvageSource(directory, call)
         let salvage: SurvivorReplay
-        if skipsDamage {
+        var dropped: DroppedData?
+        if dropsDamaged {
+            (salvage, dropped) = try source.replayDroppingDamage()
+        } else if skipsDamage {
             salvage = try source.replayAroundDamage()
         } else {
             salvage = try source.replay()
@@ -64,7 +74,13 @@ enum SalvageCommand {
                 try salvage.write(to: file)
             }
         }
-        StandardStream.output.write(try row(salvage, status).text(call.format))
+        for line in dropped?.lines ?? [] { StandardStream.error.write("lost: \(line)\n") }
+        var values = try row(salvage, status).values
+        if let dropped, let summary = dropped.summary, call.format == .json {
+            values.append(.init("lost", "lost", text: summary))
+            values.append(.init("newest revision", "newestRevision", dropped.loss.newestRevision))
+        }
+        StandardStream.output.write(OutputRow(values: values).text(call.format))
         return .stopped
     }
 

@@ -47,6 +47,9 @@ enum StageCommand {
         defer { directory.close() }
         var store = directory.store
         try inBackend { () throws(BackendError) in
+            if segments.isEmpty, !call.flags.isGiven("load") {
+                try directory.backend.openView().verify()
+            }
             for segment in segments {
                 let delta = try DeltaFiles.read(segment, on: call.disk)
                 try store.apply(delta, upTo: asked == 0 ? .max : asked)
@@ -68,23 +71,43 @@ enum StageCommand {
 
 /// A `StagedStore` on disk, locked against other processes.
 struct StagedDirectory {
-    let backend: LMDBBackend
-    let store: StagedStore
+    private(set) var backend: LMDBBackend
+    private(set) var store: StagedStore
     private let lock: any DiskLock
 
     init(_ path: String, checksPages: Bool, on disk: any Disk) throws(Fatal) {
-        let size = try onDisk { () throws(DiskError) in try disk.status(path + "/data.mdb")?.size }
-        let notStaged = Fatal(
+        let exists = try onDisk { () throws(DiskError) in try StoreFolder(path, on: disk).exists() }
+        guard exists else { throw Self.notStaged(path) }
+        lock = try onDisk { () throws(DiskError) in try disk.lock(path + ".lock") }
+        (backend, store) = try Self.openStaged(path, checksPages: checksPages, on: disk)
+    }
+
+    private static func openStaged(_ path: String, checksPages: Bool, on disk: any Disk)
+        throws(Fatal) -> (LMDBBackend, StagedStore)
+    {
+        let size = try onDisk { () throws(DiskError) in try StoreFolder(path, on: disk).size() }
+        let opened = try open(path, size: size, checksPages: checksPages)
+        let found = try inBackend { () throws(BackendError) in try StagedStore(opened) }
+        guard let found else { throw notStaged(path) }
+        return (opened, found)
+    }
+
+    private static func notStaged(_ path: String) -> Fatal {
+        Fatal(
             .corruption,
             "\(path) holds no staged data",
             remedy: "load a snapshot into a new directory with `snapshot stage --load`"
         )
-        guard let size else { throw notStaged }
-        lock = try onDisk { () throws(DiskError) in try disk.lock(path + ".lock") }
-        let opened = try Self.open(path, size: size, checksPages: checksPages)
-        let found = try inBackend { () throws(BackendError) in try StagedStore(opened) }
-        guard let found else { throw notStaged }
-        (backend, store) = (opened, found)
+    }
+
+    /// A backend finds its files by their path, so it is opened again.
+    mutating func move(from path: String, to target: String, on disk: any Disk) throws(Fatal) {
+        backend.close()
+        try onDisk { () throws(DiskError) in
+            try disk.rename(path, to: target)
+            try disk.syncDirectory(Restore.parent(of: path))
+        }
+        (backend, store) = try Self.openStaged(target, checksPages: false, on: disk)
     }
 
     init(_ path: String, loading file: any DiskFile, on disk: any Disk) throws(Fatal) {

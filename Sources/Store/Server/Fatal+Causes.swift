@@ -75,7 +75,7 @@ extension Fatal {
             Fatal(
                 .foreignData,
                 "\(error)",
-                remedy: "keep the data, and use the LMDB that wrote it; this build needs LMDB 0.9"
+                remedy: "keep the data, and use the program that wrote it; this one needs LMDB 0.9"
             )
         case .permissionDenied, .notFound:
             Fatal(.dataDirectory, "\(error)", remedy: "make the data directory writable")

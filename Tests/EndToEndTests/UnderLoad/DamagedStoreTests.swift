@@ -240,7 +240,7 @@ private struct StoreFile {
 
     init(_ kind: Kind, in data: String) {
         self.kind = kind
-        path = data + (kind == .ours ? "/member/store/data.mdb" : "/member/snap/db")
+        path = data + (kind == .ours ? "/member/store/rows.mdb" : "/member/snap/db")
     }
 
     func cut(to pages: Int) throws {
@@ -295,7 +295,7 @@ private struct StoreFile {
 }
 
 extension LoadedCluster {
-    /// Changes a key's value in one member's database.
+    /// Changes a key in one member's database, so that only a comparison shows it.
     fileprivate func falsify(_ member: String) async throws {
         let store = StoreFile(self, member)
         let value = "what everybody holds"
@@ -308,6 +308,9 @@ extension LoadedCluster {
         try await eventually("that is in the store too") { try store.holds(next) }
         try await behindTheOperatorsBack {
             try await end([member])
+            if kind == .ours {
+                return try removeRecords(of: "shared", inDataDirectory: data(of: member))
+            }
             try store.replace(value, with: "what nobody can know")
         }
     }

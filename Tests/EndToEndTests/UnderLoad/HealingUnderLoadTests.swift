@@ -73,14 +73,14 @@ extension EndToEndTests {
                         !loaded.cluster.members().contains { $0.name == "quickstart-1" }
                     }
                     let file = URL(fileURLWithPath: loaded.data(of: "quickstart-1"))
-                        .appendingPathComponent("member/store/data.mdb")
+                        .appendingPathComponent("member/store/rows.mdb")
                     var bytes = try Data(contentsOf: file)
                     let sound = Data("CANARY-VALUE".utf8)
                     try #require(bytes.range(of: sound) != nil)
                     while let range = bytes.range(of: sound) { bytes[range.lowerBound] = 0x4B }
                     try bytes.write(to: file)
                 }
-                try await loaded.waitForEvent("DataDiffers")
+                try await loaded.waitForEvent("DataDamaged")
                 try await loaded.settle(as: LoadedCluster.names(0, 2, 3))
                 for endpoint in try loaded.cluster.endpoints() {
                     let read = ["get", "canary", "--print-value-only", "--consistency=s"]

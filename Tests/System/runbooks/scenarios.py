@@ -16,6 +16,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from . import guide, machine
+from .forgery import forged
 from .machine import CLUSTER, DISKS, SHELL, STATE, STORE, Json
 from .runbook import Runbook
 from .shell import Failed, attempt, run, wait
@@ -99,12 +100,12 @@ def diverged(page: Runbook, writer: Writer) -> Loss:
     value = uuid.uuid4().hex
     run(f"{ETCDCTL} put /probe {value}")
     kept, *others = machine.members()
-    files = [CLUSTER / f"members/{each['name']}/data/member/store/data.mdb" for each in others]
+    files = [CLUSTER / f"members/{each['name']}/data/member/store/rows.mdb" for each in others]
     wait("it is stored", lambda: all(value.encode() in file.read_bytes() for file in files))
     time.sleep(2)
     machine.power_off()
     for file in files:
-        file.write_bytes(file.read_bytes().replace(value.encode(), uuid.uuid4().hex.encode()))
+        file.write_bytes(forged(file.read_bytes(), value.encode(), uuid.uuid4().hex.encode()))
     run("systemctl start etcd-operator")
     page.expect()
     writer.stop()

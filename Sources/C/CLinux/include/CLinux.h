@@ -2,7 +2,8 @@
 #define CLINUX_H
 
 // What Linux offers and Swift's Glibc module does not show: pidfd, epoll, eventfd, spawning into a
-// session of its own, peer credentials, and a hash. Every function returns 0 or a value >= 0, or -errno.
+// session of its own, peer credentials, and a hash. Every function returns 0 or a value >= 0, or
+// -errno.
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -29,8 +30,9 @@ int clinux_pidfd_reap(int pidfd, struct clinux_exit *result);
 /// no other descriptor. Returns the process id.
 int clinux_spawn(const char *path, char *const arguments[], char *const environment[], int output);
 
-/// Gives every thread of a process that root started this real and effective user, and these groups.
-/// The saved IDs stay root's, but a program that the process executes does not inherit them.
+/// Gives every thread of a process that root started this real and effective user, and these
+/// groups. The saved IDs stay root's, but a program that the process executes does not inherit
+/// them.
 int clinux_act_as(uint32_t user, uint32_t group, const uint32_t *groups, size_t count);
 
 struct clinux_file_user {
@@ -70,8 +72,8 @@ int clinux_skip_syncs(void);
 /// Lets this process, and those that it starts, have as many descriptors as the system allows it.
 int clinux_raise_descriptors(void);
 
-/// Makes all threads share so many malloc arenas. By default there are eight for each core, and work
-/// that moves between threads leaves free memory in all of them.
+/// Makes all threads share so many malloc arenas. By default there are eight for each core, and
+/// work that moves between threads leaves free memory in all of them.
 void clinux_limit_arenas(int count);
 /// Makes free(3) return each large block to the system at once.
 void clinux_unmap_large_blocks(void);
@@ -86,6 +88,9 @@ void clinux_retain_only_below(int size);
 void clinux_release_free_memory(void);
 /// Returns only the free space at the top of the caller's arena.
 void clinux_trim_own_arena(void);
+
+/// Makes a failed read of a mapped file create the file `marker`, print the message and exit.
+void clinux_exit_on_unreadable_page(const char *marker, const char *message, int code);
 
 /// 0: somebody listens on the Unix socket of this path. -EAGAIN: somebody does, and takes no
 /// connections. -EACCES: this user may not ask. Else nobody does.

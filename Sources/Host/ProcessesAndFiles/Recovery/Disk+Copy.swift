@@ -1,16 +1,6 @@
 package import DiskIO
 
 extension Disk {
-    /// The total size in bytes of the files in a directory and its subdirectories.
-    package func size(of folder: String) throws(DiskError) -> Int64 {
-        var sum: Int64 = 0
-        for name in try list(folder) {
-            guard let status = try status("\(folder)/\(name)") else { continue }
-            sum += status.isDirectory ? try size(of: "\(folder)/\(name)") : status.size
-        }
-        return sum
-    }
-
     /// Copies a directory recursively. That can take minutes, so it yields to other tasks between
     /// chunks.
     package func copy(_ source: String, to target: String) async throws(DiskError) {

@@ -3,6 +3,18 @@ package protocol RecordSource: AnyObject, Sendable {
     /// Calls `body` with a row of the `key` bucket, without copying it where that is possible.
     /// Returns false if there is no such row. The body must not call the backend.
     func withRecord(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
+
+    /// Like `withRecord`, for a caller that does not need the value. The record may lack it.
+    func withOutline(_ key: RecordKey, _ body: (Span<UInt8>) -> Void) throws(BackendError) -> Bool
+}
+
+extension RecordSource {
+    package func withOutline(
+        _ key: RecordKey,
+        _ body: (Span<UInt8>) -> Void
+    ) throws(BackendError) -> Bool {
+        try withRecord(key, body)
+    }
 }
 
 /// Durable storage for a keyspace: one ordered byte map per bucket, changed by atomic batches.
@@ -29,6 +41,10 @@ package protocol Backend: RecordSource {
         _ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool
     ) throws(BackendError)
 
+    /// Scans the `key` bucket for a caller that does not need the values. Records may lack them.
+    func scanOutlines(_ body: (_ key: Span<UInt8>, _ outline: Span<UInt8>) -> Bool)
+        throws(BackendError)
+
     /// Opens a snapshot view of everything committed so far. Its only cost is that space freed by
     /// later commits cannot be reused while it is open. It may outlive the backend.
     func openView() throws(BackendError) -> any BackendView
@@ -46,12 +62,18 @@ package protocol Backend: RecordSource {
     /// start finds either the old or the new file, and both hold the same data.
     func adoptCompactCopy() throws(BackendError)
 
+    /// Writes files again that were deleted while they were open, and returns their names. Runs on
+    /// the backend thread.
+    func putBackDeletedFiles() throws(BackendError) -> [String]
+
     /// Whether a read has lately waited for the disk, so that the next one may too.
     var isCold: Bool { get }
 
     var sizeOnDisk: Int64 { get }
     /// The bytes that hold live data, as of the last commit.
     var sizeInUse: Int64 { get }
+    /// The dead bytes on disk that the backend frees by itself, and that the quota does not count.
+    var sizeReclaimable: Int64 { get }
 
     /// The bytes that commits have freed since the view was opened, and that it keeps from reuse.
     /// Another thread may be reading the view.
@@ -68,7 +90,17 @@ extension Backend {
         try commit(batch)
     }
 
+    package func scanOutlines(
+        _ body: (_ key: Span<UInt8>, _ outline: Span<UInt8>) -> Bool
+    ) throws(BackendError) {
+        try scan(.key, from: [], body)
+    }
+
+    package func putBackDeletedFiles() throws(BackendError) -> [String] { [] }
+
     package var isCold: Bool { false }
+
+    package var sizeReclaimable: Int64 { 0 }
 
     package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 { 0 }
 
@@ -97,6 +129,20 @@ package protocol BackendView: RecordSource {
 }
 
 extension BackendView {
+    package func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]? {
+        var found: [UInt8]?
+        try scan(bucket, from: key) { candidate, value in
+            if candidate.isEqual(to: key.span) { found = [UInt8](copying: value) }
+            return false
+        }
+        return found
+    }
+
+    /// Reads every row of these buckets, so that any damage is found.
+    package func verify(_ buckets: [Bucket] = Bucket.allCases) throws(BackendError) {
+        for bucket in buckets { try scan(bucket, from: []) { _, _ in true } }
+    }
+
     package func withRecord(
         _ key: RecordKey,
         _ body: (Span<UInt8>) -> Void

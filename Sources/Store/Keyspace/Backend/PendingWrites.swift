@@ -57,9 +57,11 @@ struct PendingWrites: Sendable {
         return nil
     }
 
-    /// Calls `body` with the record of a version that exists, here or in the backend.
+    /// Calls `body` with the record of a version that exists, here or in the backend. Without
+    /// `needsValue`, the record may lack its value.
     func withRecord(
         _ revision: Revision,
+        needsValue: Bool,
         orFrom backend: any RecordSource,
         _ body: (Span<UInt8>, RecordFields) -> Void
     ) throws(BackendError) {
@@ -69,11 +71,12 @@ struct PendingWrites: Sendable {
             }
             body(bytes, fields)
         }
-        if let bytes = record(revision) {
-            take(bytes.span)
-        } else if try !backend.withRecord(RecordKey(revision), { take($0) }) {
-            fatalError("the record of revision \(revision) is lost")
-        }
+        if let bytes = record(revision) { return take(bytes.span) }
+        let key = RecordKey(revision)
+        let isFound =
+            try needsValue
+            ? backend.withRecord(key) { take($0) } : backend.withOutline(key) { take($0) }
+        if !isFound { fatalError("the record of revision \(revision) is lost") }
     }
 
     /// Rows with a pending deletion, in no particular order.

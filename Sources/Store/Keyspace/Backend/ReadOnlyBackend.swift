@@ -29,12 +29,7 @@ package final class ReadOnlyBackend: Backend {
     }
 
     package func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]? {
-        var found: [UInt8]?
-        try view.scan(bucket, from: key) { candidate, value in
-            if [UInt8](copying: candidate) == key { found = [UInt8](copying: value) }
-            return false
-        }
-        return found
+        try view.get(bucket, key)
     }
 
     package func scan(

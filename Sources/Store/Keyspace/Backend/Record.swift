@@ -70,6 +70,11 @@ package struct Record: Sendable, Hashable {
     /// The value of the row that deletes a key.
     package static func tombstone(of key: [UInt8]) -> [UInt8] { encode(key: key) }
 
+    /// A record without a value, for a version whose own is lost.
+    package static func placeholder(of key: [UInt8], at revision: Int64) -> [UInt8] {
+        encode(key: key, createRevision: revision, modRevision: revision, version: 1)
+    }
+
     /// The bytes of a record. A tombstone's holds only the key.
     static func encode(
         key: some Collection<UInt8>,

@@ -47,7 +47,7 @@ package typealias RecordParts = (Span<UInt8>, Span<UInt8>) -> Void
 
 extension RecordFields {
     /// Passes the record to `body`, optionally without its value field.
-    func split(_ record: Span<UInt8>, omittingValue: Bool, _ body: RecordParts) {
+    package func split(_ record: Span<UInt8>, omittingValue: Bool, _ body: RecordParts) {
         var omitted = record.count..<record.count
         if omittingValue, !value.isEmpty {
             omitted = (value.upperBound - fieldSize(length: value.count))..<value.upperBound

@@ -104,7 +104,7 @@ package struct StagedStore {
         var current: [[UInt8]: (row: RecordKey, lease: Int64)] = [:]
         var obsolete: [RecordKey] = []
         var isDamaged = false
-        try backend.scan(.key, from: []) { key, value in
+        try backend.scanOutlines { key, value in
             guard let row = RecordKey(key), let record = Record([UInt8](copying: value)) else {
                 isDamaged = true
                 return false

@@ -1,20 +1,22 @@
 package import DiskIO
 import EtcdProto
 import Keyspace
-import Raft
+package import Raft
 import Storage
 
 extension SurvivorReplay {
     /// Writes a new WAL that starts at the store's consistent index, with the `LogRemnant` of a
     /// damaged one. The damaged WAL is only read.
     ///
+    /// - Parameter cut: Gets the entries, and returns those of them that are replayed.
     /// - Returns: The directory to replay. That is `damaged` if the store has applied nothing:
     ///   only an intact WAL shows whether it has the cluster's whole history.
     package static func rebuildLog(
         _ damaged: String,
         in directory: String,
         for store: StoreDirectories,
-        on disk: any Disk
+        on disk: any Disk,
+        cut: ([Entry]) -> [Entry] = { $0 }
     ) throws(StartError) -> String {
         let (applied, term) = try position(of: store)
         guard applied > .zero else { return damaged }
@@ -25,9 +27,9 @@ extension SurvivorReplay {
             throw .disk(error)
         }
         // A restore drops the members, and upstream etcd's records of them may not match its WAL.
-        let entries: [Entry] = remnant.entries.map { entry in
-            entry.kind == .normal ? entry : Entry(term: entry.term, index: entry.index)
-        }
+        let entries = cut(
+            remnant.entries.map { $0.kind == .normal ? $0 : Entry(term: $0.term, index: $0.index) }
+        )
         let first: Term = max(remnant.appliedTerm, Term(rawValue: 1))
         let state = HardState(term: entries.last?.term ?? first, commit: applied)
         // The IDs do not affect the keyspace.

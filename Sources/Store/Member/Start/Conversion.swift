@@ -130,8 +130,8 @@ package struct Conversion {
         }
     }
 
-    /// LMDB rounds large values up to whole pages, which can double them. The member also needs
-    /// room for its next WAL segment.
+    /// Rows get checksums, and a long key is stored twice. The member also needs room for its next
+    /// WAL segment.
     private func checkSpace(for data: EtcdData, _ segments: [String]) throws(ConversionError) {
         var needed: Int64 = 2 * data.databaseSize + WAL.defaultSegmentSize
         let free: Int64

@@ -1,7 +1,8 @@
 package import DiskIO
+import LMDBStore
 
 /// Says that a restore has just built and verified the database, so that the first start need not
-/// check its pages, which would read the whole file once more.
+/// check its pages, which would read all rows once more.
 ///
 /// It counts once, and only for the file as it was: its size and time of last change are recorded.
 package struct VerifiedMarker {
@@ -12,7 +13,7 @@ package struct VerifiedMarker {
     /// - Parameter member: The `member` directory.
     package init(in member: String, on disk: any Disk) {
         path = member + "/verified"
-        database = member + "/store/data.mdb"
+        database = StoreFolder(member + "/store", on: disk).rows
         self.disk = disk
     }
 

@@ -1,5 +1,6 @@
 import CLinux
 import Keyspace
+import Logging
 import NIOCore
 import NIOPosix
 
@@ -37,6 +38,26 @@ final class BackendThread: Sendable {
             let result = Result { () throws(BackendError) in try self.backend.writeCompactCopy() }
             self.timings.defragmentations.observe(start.secondsAgo)
             done(result)
+        }
+    }
+
+    /// A deleted value file would be missed only at the next start, when it is too late.
+    func putBackDeletedFiles(_ logger: Logger) {
+        pool.submit { state in
+            guard state == .active else { return }
+            do throws(BackendError) {
+                for name in try self.backend.putBackDeletedFiles() {
+                    logger.warning(
+                        "wrote a deleted database file again",
+                        metadata: ["file": "\(name)"]
+                    )
+                }
+            } catch {
+                logger.error(
+                    "failed to look for deleted database files",
+                    metadata: ["why": "\(error)"]
+                )
+            }
         }
     }
 

@@ -130,13 +130,15 @@ extension MemberLoop {
     /// Hashes the keyspace at a revision. The index is walked in slices on this loop, and the rows
     /// are hashed on another thread.
     func hashKV(at revision: Int64, _ done: @escaping (Result<KeyspaceHash, EtcdError>) -> Void) {
-        if let known = compactionHashes[revision] { return done(.success(known)) }
+        let known = compactionHashes[revision]
+        // The periodic check asks for the newest revision, and must read the records even so.
+        if let known, revision < member.keyspace.revision { return done(.success(known)) }
         let hasSlot = views.take {
             let start = NIODeadline.now()
             let done = { (result: Result<KeyspaceHash, EtcdError>) in
                 self.backend.timings.revisionHashes.observe(start.secondsAgo)
                 self.views.release()
-                done(result)
+                done(result.map { known ?? $0 })
             }
             self.perform { self.beginHash(at: revision, done) }
         }

@@ -47,6 +47,7 @@ final class MemberLoop {
     private var nextTick = NIODeadline.now()
     private var hasPostponedTick = false
     private var nextExtraHeartbeat = NIODeadline.now()
+    private var nextFileCheck = NIODeadline.now()
     var memory = MemoryRelease()
     /// Ticks skipped since the last one.
     private var missedTicks = 0
@@ -280,6 +281,11 @@ final class MemberLoop {
         }
         missedTicks = 0
         memory.releaseIfDue(at: now, backend: backend)
+        // A defragmentation changes the files from both threads.
+        if now >= nextFileCheck, !isIdle, defragmentation.callers.isEmpty {
+            nextFileCheck = now + .seconds(2)
+            backend.putBackDeletedFiles(logger)
+        }
         wake()
         nextTick = delay > heartbeat ? now + heartbeat : nextTick + heartbeat
         scheduleTick()

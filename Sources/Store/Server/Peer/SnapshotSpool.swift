@@ -1,4 +1,5 @@
 import DiskIO
+import LMDBStore
 import Synchronization
 
 /// Temporary files for snapshots that are being sent to or received from peers.
@@ -6,12 +7,12 @@ final class SnapshotSpool: Sendable {
     let disk: any Disk
     private let directory: String
     /// The database that snapshots are made of.
-    private let store: String
+    private let store: StoreFolder
     private let count = Atomic<UInt64>(0)
 
     init(directory: String, disk: any Disk) {
         self.directory = directory
-        store = Path.parent(of: directory) + "/store/data.mdb"
+        store = StoreFolder(Path.parent(of: directory) + "/store", on: disk)
         self.disk = disk
     }
 
@@ -24,7 +25,7 @@ final class SnapshotSpool: Sendable {
     /// - Throws: `.noSpace` if another copy of the database would not fit, since a member that
     ///   fills its own disk exits.
     func create() throws(DiskError) -> any DiskFile {
-        try create("tmp" + nextName(), in: directory, size: try disk.status(store)?.size ?? 0)
+        try create("tmp" + nextName(), in: directory, size: store.size())
     }
 
     /// A new, empty file for an outgoing snapshot, even if the data directory was deleted: a

@@ -41,7 +41,7 @@ final class OutgoingSnapshot: @unchecked Sendable {  // one thread at a time
     init(of view: any BackendView, isDescribed: Bool, spool: SnapshotSpool) throws {
         do {
             let pages = try SnapshotPages(of: view, isDescribed: isDescribed)
-            let version = try ReadOnlyBackend(view).get(.meta, MetaKey.storageVersion)
+            let version = try view.get(.meta, MetaKey.storageVersion)
             let text = String(decoding: version ?? [], as: UTF8.self)
             if !text.isEmpty { versionField.appendField(4, bytes: text.utf8) }
             (source, description, remaining) = (.view(view, pages), pages.description, pages.size)

@@ -29,6 +29,7 @@ package struct SnapshotAllowance: Sendable {
     package func verdict(size now: Int64, pinned: Int64) -> Verdict {
         let left = quota - now
         if left > 0, left < min((quota - size) / 4, pinned) { return .abort }
-        return now > size + growth || pinned > maxPinned ? .releaseView : .keepView
+        // Value files grow with or without a view.
+        return min(now - size, pinned) > growth || pinned > maxPinned ? .releaseView : .keepView
     }
 }

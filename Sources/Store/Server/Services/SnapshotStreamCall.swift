@@ -70,7 +70,7 @@ final class SnapshotStreamCall {
         }
         let view = content == "users" ? UsersView(of: whole) : whole
         let allowance = SnapshotAllowance(
-            size: backend.sizeOnDisk,
+            size: backend.sizeOnDisk - backend.sizeReclaimable,
             inUse: backend.sizeInUse,
             quota: loop.member.status.quotaBytes
         )
@@ -120,7 +120,10 @@ final class SnapshotStreamCall {
         let backend = loop.backend.backend
         do throws(BackendError) {
             let pinned = try backend.bytesPinned(by: view)
-            return allowance.verdict(size: backend.sizeOnDisk, pinned: pinned)
+            return allowance.verdict(
+                size: backend.sizeOnDisk - backend.sizeReclaimable,
+                pinned: pinned
+            )
         } catch {
             fail(backend: error)
             return .keepView

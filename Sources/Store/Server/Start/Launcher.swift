@@ -1,5 +1,7 @@
 import CLinux
+import DiskIO
 import Glibc
+import LMDBStore
 import Logging
 import NIOCore
 import NIOPosix
@@ -56,6 +58,7 @@ package enum Launcher {
         // Each client connection takes a file descriptor, and the WAL needs some too.
         _ = clinux_raise_descriptors()
         clinux_retain_free_memory()
+        exitOnUnreadablePage(in: settings.dataDirectory)
         Signals.block()
         let level = settings.logLevel
         let logger = Logger(label: "etcd-member") { _ in
@@ -82,6 +85,16 @@ package enum Launcher {
         )
         sink.flush()
         exit(ExitCode.stopped.rawValue)
+    }
+
+    /// A failed read of a mapped file raises SIGBUS. The next start then reads the whole database,
+    /// so that a bad sector keeps the member down and a short file counts as damage.
+    private static func exitOnUnreadablePage(in data: String) {
+        let marker = StoreFolder(data + "/member/store", on: FileDisk()).suspectMarker
+        let message =
+            "etcd-member: cannot read a mapped file: input/output error, or it was truncated: "
+            + "check the disk (`dmesg`), then restart\n"
+        unsafe clinux_exit_on_unreadable_page(marker, message, ExitCode.diskFailure.rawValue)
     }
 
     private static func skipSyncs(_ logger: Logger) {

@@ -24,8 +24,8 @@ package final class MemberServer: Sendable {
     private static let drainTime = TimeAmount.seconds(2)
 
     /// Starts a member on one event loop and returns once it is listening. It logs that it is ready
-    /// once it has reached its peers. `onFatal` is called on the loop if the member cannot
-    /// continue.
+    /// once it has reached its peers. `onFatal` is called if the member cannot continue, on the
+    /// loop or on the thread that has found damage.
     ///
     /// - Parameter clientLoops: Other loops for the connections of `--listen-client-urls`.
     package static func start(

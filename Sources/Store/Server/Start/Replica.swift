@@ -27,11 +27,23 @@ struct Replica {
         let mapSize = Quota.mapSize(configured: settings.quotaBackendBytes)
         let store = StoreDirectories(in: plan.directory.member, on: plan.disk) {
             directory throws(BackendError) in
-            try LMDBBackend(directory: directory, mapSize: mapSize, checksPages: checksPages)
+            try LMDBBackend(
+                directory: directory,
+                mapSize: mapSize,
+                checksPages: checksPages,
+                willConvert: { plan.logger.info("converting the database of an earlier release") },
+                onDamage: { plan.onFatal(.backend($0)) }
+            )
         }
         self.store = store
         logReader = WALReader(on: plan.disk, directory: plan.directory.log)
         let (rows, keyspace, found) = try Self.open(store, plan)
+        if let torn = found.contents.tornTail {
+            plan.logger.warning(
+                "truncated a torn write at the end of the WAL",
+                metadata: ["file": "\(torn.file)", "offset": "\(torn.offset)"]
+            )
+        }
         do throws(StartError) {
             let opened = isForced ? try Self.force(found, keyspace, plan) : found
             identity = Identity(
