@@ -136,7 +136,16 @@ import Testing
         #expect(place.member.state(in: record) == .intact)
     }
 
-    @Test(arguments: ["store/data.mdb", "store.replaced/data.mdb", "snap/db"])
+    @Test func `the file that keeps 0.6.0 out is no database`() throws {
+        let place = try Place(record)
+        defer { place.folder.remove() }
+        let barrier = place.member.data + "/member/store/data.mdb"
+        try place.write(barrier)
+        try place.disk.replace(barrier, with: [UInt8](repeating: 0, count: 96))
+        #expect(place.member.lacksDatabase)
+    }
+
+    @Test(arguments: ["store/rows.mdb", "store/data.mdb", "store.replaced/data.mdb", "snap/db"])
     func `a member's database is found at both etcd's bbolt path and etcd-member's LMDB path`(
         database: String
     ) throws {

@@ -141,7 +141,7 @@ final class FakeMembers: ProcessHost {
         guard isNew else { return 1 }
         do throws(DiskError) {
             try disk.createDirectory(data + "/member/store")
-            try disk.replace(data + "/member/store/data.mdb", with: [1])
+            try disk.replace(data + "/member/store/rows.mdb", with: [1])
             try disk.createDirectory(data + "/member/wal")
             try disk.replace(data + "/member/wal/0.wal", with: [1])
         } catch {

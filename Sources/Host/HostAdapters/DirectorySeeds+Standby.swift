@@ -30,9 +30,8 @@ extension DirectorySeeds {
         for member: String
     ) async throws(OperatorError) -> StandbyPoint? {
         guard var point = try await apply(fetched, for: member) else { return nil }
-        let database = standbyPath(of: member) + "/store/data.mdb"
-        point.size = try onDisk { () throws(DiskError) in try directory.disk.status(database)?.size
-        }
+        let store = standbyPath(of: member) + "/store"
+        point.size = try onDisk { () throws(DiskError) in try directory.disk.size(of: store) }
         return point
     }
 
@@ -137,27 +136,35 @@ extension DirectorySeeds {
             } catch {
                 throw OperatorError(state: error)
             }
-            try install(copy + "/data.mdb", as: point, for: member.name)
-            try onDisk { () throws(DiskError) in try directory.disk.removeAll(copy) }
+            try install(directory: copy, as: point, for: member.name)
         }
     }
 
-    /// Makes a copy of another member's `data.mdb` this member's staged data.
+    /// Makes a `DirectoryArchive` of another member's staged data this member's.
     package func install(
-        _ file: String,
+        _ archive: String,
+        as point: StandbyPoint,
+        for member: String
+    ) throws(OperatorError) {
+        let copy = standbyPath(of: member) + ".copy"
+        try onDisk { () throws(DiskError) in
+            try directory.disk.removeAll(copy)
+            try DirectoryArchive.unpack(archive, to: copy, on: directory.disk)
+        }
+        try install(directory: copy, as: point, for: member)
+    }
+
+    private func install(
+        directory copy: String,
         as point: StandbyPoint,
         for member: String
     ) throws(OperatorError) {
         let (disk, path) = (directory.disk, standbyPath(of: member))
-        let store = path + ".new/store"
         try onDisk { () throws(DiskError) in
             try disk.removeAll(path + ".new")
-            let copy = try disk.open(file, .write)
-            defer { copy.close() }
-            try copy.sync()
-            try disk.createDirectory(store)
-            try disk.rename(file, to: store + "/data.mdb")
-            try disk.syncDirectory(store)
+            try disk.createDirectory(path + ".new")
+            try disk.rename(copy, to: path + ".new/store")
+            try disk.syncDirectory(path + ".new")
         }
         try StateFile.save(point, at: path + ".new/point.json", on: disk)
         try finishLoad(at: path)

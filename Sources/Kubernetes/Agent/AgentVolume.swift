@@ -75,7 +75,7 @@ struct AgentVolume: Sendable {
 
     /// The path of a recovery's snapshot or a standby's staged data. Throws for any other name.
     func salvagedPath(_ name: String) throws(OperatorError) -> String {
-        if name == MemberCommand.stagedFile { return "\(files.path)/\(name)" }
+        if name == MemberCommand.stagedFile { return "\(files.path)/\(name)".parent }
         if name == LastWrites.exportPath { return "\(directory.path)/\(name)" }
         let parts = name.split(separator: "/")
         // etcd's snapshot is the database in the copy of its data.
@@ -118,7 +118,7 @@ struct AgentVolume: Sendable {
 
     func sha256(of path: String) throws(OperatorError) -> String {
         try onDisk { () throws(DiskError) -> String in
-            let file = try disk.open(path, .read)
+            let file = try DirectoryArchive.open(path, on: disk)
             defer { file.close() }
             var hasher = SHA256()
             var offset: Int64 = 0

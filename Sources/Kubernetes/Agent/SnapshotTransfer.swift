@@ -80,7 +80,7 @@ final class SnapshotTransfer: Sendable {
     ) throws(OperatorError) -> Int64 {
         withdraw()
         let size: Int64 = try onDisk { () throws(DiskError) in
-            let file = try disk.open(path, .read)
+            let file = try DirectoryArchive.open(path, on: disk)
             defer { file.close() }
             return try file.size()
         }
@@ -182,7 +182,7 @@ final class SnapshotTransfer: Sendable {
 
 extension Disk {
     func readChunk(of path: String, at offset: Int64) throws(DiskError) -> [UInt8] {
-        let file = try open(path, .read)
+        let file = try DirectoryArchive.open(path, on: self)
         defer { file.close() }
         return try file.read(at: offset, count: SnapshotChunk.maxSize)
     }

@@ -54,26 +54,33 @@ package struct MemberDirectory: Sendable {
     package var lacksDatabase: Bool {
         // Installing a snapshot renames `store` to `store.replaced` and then puts a new `store` in
         // place. That may happen between these checks, so `store` is checked twice.
-        let places = ["store/data.mdb", "snap/db", "store.replaced/data.mdb", "store/data.mdb"]
+        let places = ["store", "store.replaced", "store"].map { "\(data)/member/\($0)" }
         do throws(DiskError) {
-            for place in places where try disk.status("\(data)/member/\(place)") != nil {
-                return false
-            }
-            return true
+            for place in places where try hasDatabase(place) { return false }
+            return try disk.status(data + "/member/snap/db") == nil
         } catch {
             return false
         }
     }
 
+    /// From 0.7.0 on, `data.mdb` is a few bytes that keep older members out. A member puts deleted
+    /// value files back by itself.
+    private func hasDatabase(_ store: String) throws(DiskError) -> Bool {
+        let old = try disk.status(store + "/data.mdb")
+        if let old, !(32..<4096).contains(old.size) { return true }
+        return try disk.status(store + "/rows.mdb") != nil
+    }
+
     /// The bytes that either engine has stored of a snapshot that it is receiving; nil if there is
     /// none. A file may vanish meanwhile, and the next observation measures again.
     package var incomingSnapshotSize: Int64? {
-        var paths = ["\(data)/member/store.incoming/data.mdb"]
+        var paths: [String] = []
         for folder in ["\(data)/member/snap", "\(data)/member/snapshot"] {
             let names: [String] = (try? disk.list(folder)) ?? []
             paths += names.filter { $0.hasPrefix("tmp") }.map { "\(folder)/\($0)" }
         }
-        let sizes: [Int64] = paths.compactMap { try? disk.status($0)?.size }
+        var sizes: [Int64] = paths.compactMap { try? disk.status($0)?.size }
+        if let rows = try? disk.size(of: data + "/member/store.incoming") { sizes.append(rows) }
         return sizes.isEmpty ? nil : sizes.reduce(0, +)
     }
 
