@@ -31,6 +31,20 @@ import Testing
         #expect(next(afterExitsWith: -1) != ["roll back orders-2 to its previous configuration"])
     }
 
+    @Test func `a lack of room rolls a member back only if it prevents a conversion`() {
+        var cluster = DryRun()
+        cluster.edit { $0.settings.snapshotCount = 77 }
+        while cluster.record.members[2].lastGood == nil { _ = cluster.turn() }
+        func isRolledBack(after words: String) -> Bool {
+            let seen = (0..<2).reduce(cluster.seen) { seen, _ in
+                seen.ended(2, .noSpace(words), served: false)
+            }
+            return plan(seen).steps.map(\.kind) == ["RollBackMember"]
+        }
+        #expect(isRolledBack(after: "backend /d: cannot convert the database: it needs 90 MiB"))
+        #expect(!isRolledBack(after: "backend /d: commit: No space left on device"))
+    }
+
     @Test func `rule 15: a member that fails to start is rolled back, and no other is updated`() {
         var cluster = DryRun()
         cluster.flaw = { launch in

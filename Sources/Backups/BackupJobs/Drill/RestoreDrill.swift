@@ -58,7 +58,10 @@ package final class RestoreDrill: Sendable {
         snapshots = try SnapshotReader(memberBinary: memberBinary)
         self.memberBinary = memberBinary
         if let record, let launch = record.members.compactMap({ $0.lastGood ?? $0.launch }).last {
-            program = try programs.path(of: launch, in: record)
+            // The installed program builds the data, and an older one may not read it.
+            program =
+                launch.isEmbedded
+                ? programs.embeddedPath : try programs.path(of: launch, in: record)
             isEtcd = !launch.isEmbedded
             usesTLS = !launch.isEmbedded || launch.tls != nil
         } else if programs.path(of: engine).isEmpty {

@@ -207,6 +207,18 @@ extension ExitCause {
         words.hasPrefix("execute job failed: unmarshal should never fail")
     }
 
+    /// 0.6.0 says this of a database that a later release has converted.
+    package var saysDataIsConverted: Bool {
+        guard case .refused(let words) = self else { return false }
+        return words.contains("the format of another version of LMDB")
+    }
+
+    /// The database is unchanged, so the previous release can still run on it.
+    package var saysConversionLacksRoom: Bool {
+        guard case .noSpace(let words) = self else { return false }
+        return words.contains("cannot convert the database")
+    }
+
     /// The member's peers reported that it was removed from the cluster.
     package var saysItWasRemoved: Bool { words.contains("removed from the cluster") }
 }

@@ -72,6 +72,41 @@ extension StepRun {
         )
     }
 
+    /// A rollback has returned the member to 0.6.0, which refuses data that the failed start has
+    /// converted. The member keeps its old settings, and gets the operator's program.
+    ///
+    /// - Returns: Nil if that is not the case.
+    func renewProgramForData(of member: ClusterRecord.Member) async throws(OperatorError)
+        -> Outcome?
+    {
+        guard seen.member(member.name)?.exits.last?.cause.saysDataIsConverted == true,
+            member.next == nil, member.lastGood == nil, let launch = member.launch
+        else { return nil }
+        let source = programs.currentPath(
+            insteadOf: .init(program: launch.program, sha256: launch.sha256)
+        )
+        let current = try programs.pin(source)
+        guard current.sha256 != launch.sha256 else { return nil }
+        try await changeMembers { $0.replaceBinary(launch.sha256, with: current, of: member.name) }
+        return .replacedBinary("\(member.name) keeps \(source), because its data is converted")
+    }
+
+    /// On one machine the installed program builds the seeds, and 0.6.0 cannot read its format.
+    func renewProgram(ofSeedsIn next: inout ClusterRecord) async throws(OperatorError) {
+        for member in next.members {
+            guard let launch = member.launch, launch.isEmbedded else { continue }
+            let own = PinnedBinary(program: launch.program, sha256: launch.sha256)
+            guard await programs.release(of: own)?.isBefore(EtcdVersion(0, 7)) == true else {
+                continue
+            }
+            next.replaceBinary(
+                own.sha256,
+                with: try programs.pin(programs.embeddedPath),
+                of: member.name
+            )
+        }
+    }
+
     /// The record comes first, or upkeep would create the same Pod again.
     func renewPod(of name: String) async throws(OperatorError) -> Outcome {
         guard let launch = record.member(name)?.launch else { return .unchanged }

@@ -12,6 +12,7 @@ extension StepRun {
             let what = "cannot start \(name): no recorded configuration"
             throw OperatorError(.state, what, at: storage.location)
         }
+        if let renewed = try await renewProgramForData(of: member) { return renewed }
         // The data may have changed since it was observed.
         let found = await volumes.state(of: name, in: record)
         try await memberData.checkUnused(name)

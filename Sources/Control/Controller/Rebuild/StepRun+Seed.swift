@@ -149,6 +149,7 @@ extension StepRun {
             var next = record.successor(from: source)
         else { return .unchanged }
 
+        try await renewProgram(ofSeedsIn: &next)
         // Only until the new cluster is recorded can the restore be canceled (safety rule 8).
         if recovery.room?.members.contains(source.survivor) != true {
             try await replacedData.evacuate([source.survivor], in: record)

@@ -165,7 +165,11 @@ extension ClusterView {
         var limit = cause.failureLimit(isJoining: isJoining)
         // A new Pod may run as a user that cannot open the files.
         if case .diskFailure = cause, member.hasNewPod { limit = 2 }
+        if cause.saysConversionLacksRoom { limit = 1 }
         guard let limit, exits.streak > (timedOut ? 0 : limit) else { return nil }
+        if cause.saysDataIsConverted {
+            return "cannot run 0.6.0 on its converted data; the changelog has the way back"
+        }
         let failure = "failed with the new configuration: it \(cause)"
         guard cause.saysEntryIsUnreadable, record.rollout?.version?.hasPrefix("3.7.") == true else {
             return failure
