@@ -521,7 +521,7 @@ spec:
                     maximum: 0
                     pattern: ^(0|([0-9]+(\.[0-9]{1,2})?d)?([0-9]+(\.[0-9]{1,2})?h|[0-9]+(\.[0-9])?m|[0-9]+s)*)$
                     maxLength: 32
-                    description: Interval between consistency checks, which compare the members' data hashes at a common revision. 0 disables them, as well as the checks after a restart and before a membership change.
+                    description: Interval between consistency checks, which read every record and compare the members' data hashes. 0 disables them, as well as the checks after a restart and before a membership change.
                     default: 10m
                     x-kubernetes-validations:
                     - rule: 'type(self) == int || [(self.contains(''d'') ? timestamp(int(double(self.substring(0, self.indexOf(''d''))) * 86400.0)) - timestamp(0) + (self.endsWith(''d'') ? duration(''0s'') : duration(self.substring(self.indexOf(''d'') + 1))) : duration(self))].all(time, time == duration(''0s'') || (time >= duration(''10s'') && time <= duration(''24h'')))'

@@ -66,7 +66,11 @@ import YAML
             given: ["storage.quota=100Mi"],
             fix: "maintenance.defragment.freeSpaceAbove=10Mi"
         ),
-        Pair(field: "maintenance.hashCheck=1m", given: ["replicas=1"], fix: "replicas=3"),
+        Pair(
+            field: "maintenance.hashCheck=1m",
+            given: ["replicas=1", "engine.type=etcd", "engine.etcd.binary=/usr/bin/etcd"],
+            fix: "replicas=3"
+        ),
         Pair(field: "upgrade.backupFirst=Required", fix: store),
         Pair(field: "backup.retention.policy=KeepLast", fix: store),
         Pair(field: "backup.retention.keepLast=10", fix: store),

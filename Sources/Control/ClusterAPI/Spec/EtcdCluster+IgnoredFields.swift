@@ -84,9 +84,11 @@ extension EtcdCluster {
         },
         ignored("spec.maintenance.hashCheck", dependingOn: ["spec.replicas"]) { subject in
             let spec = subject.cluster.spec
-            guard spec.replicas == 1, spec.maintenance.hashCheck > .zero else { return nil }
-            return "has no effect on a single member, which has no peer to compare with; raise "
-                + "spec.replicas, or remove this field"
+            guard spec.replicas == 1, !spec.isEmbedded, spec.maintenance.hashCheck > .zero else {
+                return nil
+            }
+            return "has no effect on a single member of upstream etcd, which has no peer to "
+                + "compare with; raise spec.replicas, or remove this field"
         },
     ]
 

@@ -377,9 +377,9 @@ extension EtcdCluster {
             \.spec.maintenance.hashCheck,
             in: .seconds(10)...(.seconds(86_400)),
             orZero: true,
-            "Interval between consistency checks, which compare the members' data hashes at a "
-                + "common revision. 0 disables them, as well as the checks after a restart and "
-                + "before a membership change."
+            "Interval between consistency checks, which read every record and compare the "
+                + "members' data hashes. 0 disables them, as well as the checks after a restart "
+                + "and before a membership change."
         ),
         .choice(
             "spec.upgrade.backupFirst",

@@ -13,7 +13,9 @@ extension ClusterView {
             return [next.during(.running)]
         }
         let interval = spec.maintenance.hashCheck
-        guard voters.count > 1, interval > .zero else { return [] }
+        // A single member has nobody to compare with, but ours checks each record that it hashes.
+        let hasChecksums = members.contains { $0.record.launch?.isEmbedded == true }
+        guard voters.count > 1 || hasChecksums, interval > .zero else { return [] }
         // Files can be damaged while a member is down, and it would serve them unchecked. A check
         // that was running when it started may have read them before the damage.
         let checked = seen.comparisons.last?.began ?? seen.comparedAt
