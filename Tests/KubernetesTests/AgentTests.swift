@@ -311,7 +311,7 @@ struct AgentFixture: Sendable {
         let pod = try AgentFixture()
         try await pod.bootstrap()
         pod.container.crash()
-        let salvage = Task { await pod.failure(.salvage, 3) }
+        let salvage = Task { await pod.failure(.salvage(), 3) }
         await pod.container.salvageBegan.wait()
         #expect(try await pod.observe().volume.lockedBy != nil)
         #expect(try await pod.restarts(after: 30) == false)

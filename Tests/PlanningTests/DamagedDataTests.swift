@@ -115,6 +115,38 @@ import Testing
         #expect((recovered.view.restoreBeyondSurvivor != nil) == wins)
     }
 
+    /// The snapshot ends at revision 5, and the member had intact records up to `newest`.
+    private func incomplete(newest: Int64) -> Observation {
+        let restoring = recovering(stopped(damaged, .gone, .gone), restore: "data-loss-1")
+        var snapshot = Recovery.SourceSnapshot(snapshot: "s", hasHash: true, revision: 5, bump: 0)
+        snapshot.dropped = Recovery.Dropped(what: "key /a", newestRevision: newest)
+        return chosen(restoring).with { [snapshot] in
+            $0.finishSurvivorSnapshot(snapshot, reportedRevision: 0, at: Orders.now.wall)
+        }
+    }
+
+    @Test func `a user chooses between damaged records and newer intact ones`() {
+        #expect(incomplete(newest: 7).known.activity.recovery?.restore != nil)
+        var seen = incomplete(newest: 8)
+        let waiting = plan(seen)
+        #expect(waiting.steps.isEmpty && waiting.blockedBy == .everythingLost)
+        #expect(waiting.reason.contains("key /a") && waiting.reason.contains("recover-cluster"))
+        #expect(seen.view.restoreToFetch == nil)
+        // The backup has revision 7, which is more than the snapshot.
+        #expect(approved(seen).view.restoreToFetch?.id == "data-loss-1")
+        seen.spec.restore = ClusterSpec.Restore()
+        seen.spec.restore?.id = "r1"
+        #expect(seen.view.restoreToFetch?.id == "r1")
+    }
+
+    @Test func `an intact member is preferred to newer data that lacks records`() {
+        let newer = ExaminedDamage.incomplete(WALEnd(term: 2, index: 10, commit: 10))
+        let seen = recovering(stopped(damaged, .gone, .intact)).withWALs([2: (2, 9)])
+        #expect(plan(examined(seen, newer)).steps == choice("orders-2"))
+        let alone = recovering(stopped(damaged, .gone, .gone), restore: "data-loss-1")
+        #expect(plan(examined(alone, newer)).steps == choice("orders-0"))
+    }
+
     @Test func `a damaged source is not skipped after failures, and a new operator rereads it`() {
         let seen = chosen(recovering(stopped(damaged, .gone, .gone), restore: "data-loss-1"))
         let failing = seen.with { $0.updateRecovery { $0.failedSalvages = 5 } }

@@ -145,9 +145,12 @@ extension MemberAgent {
             try await volumes.verifyWAL(of: member, binary: etcd.path, in: record)
         case .checkSpaceToSalvage:
             try await volumes.replacedData.checkSpaceToSalvage(member)
-        case .salvage:
+        case .salvage(let readsDropped):
             try await checkUnused()
             result.salvaged = try await volumes.replacedData.salvage(member, etcd: etcd?.path)
+            if result.salvaged?.dropped != nil, readsDropped != true {
+                throw OperatorError(.damaged, "records of \(member) are damaged")
+            }
         case .readSnapshot(let path, let offset):
             result = try volume.readChunk(of: volume.salvagedPath(path), at: offset)
         case .writeSnapshot(let chunk, let offset):

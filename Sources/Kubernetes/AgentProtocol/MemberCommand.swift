@@ -33,8 +33,9 @@ package indirect enum MemberCommand: Sendable, Codable {
     case verifyWAL(record: AgentRecord)
     /// Sets `flag`.
     case checkSpaceToSalvage
-    /// Sets `salvaged`.
-    case salvage
+    /// Sets `salvaged`. Refused if keys are lost, unless the operator reads
+    /// `SourceSnapshot.dropped`.
+    case salvage(readsDropped: Bool? = nil)
     /// Sets `chunk`, and with the last chunk `sha256`. `path` is `SourceSnapshot.snapshot`.
     case readSnapshot(path: String, offset: Int64)
     /// Stores a chunk for `buildSeed`. Offset 0 discards what was stored before.
@@ -79,7 +80,8 @@ package indirect enum MemberCommand: Sendable, Codable {
         users: SeedUsers?
     )
 
-    /// The path by which a standby's first member offers its data for `installStandby`.
+    /// The path by which a standby's first member offers its data for `installStandby`. That is an
+    /// archive of the file's whole directory.
     package static let stagedFile = "standby/store/data.mdb"
 
     /// Orders commands across all operators that a cluster has had.

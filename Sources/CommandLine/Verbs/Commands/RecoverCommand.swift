@@ -55,7 +55,12 @@ package struct RecoverCommand<Source: ClusterSource>: AsyncParsableCommand {
         }
         let spec = cluster.spec
         let hasSource = spec.backup.store.isThere || spec.restore != nil || spec.standby != nil
-        if blocker == Reason.everythingLost, !healing.dataLoss.policy.isAutomatic || !hasSource {
+        // The operator asks for the annotation if it can read damaged data.
+        let isAsked =
+            cluster.status?.plan?.reason.contains(ClusterRecord.approvalAnnotation) == true
+        if blocker == Reason.everythingLost, !isAsked,
+            !healing.dataLoss.policy.isAutomatic || !hasSource
+        {
             let restore = "name a backup with `\(Source.kind.program) restore \(name)`"
             throw refusal("no member has data, and no backup is restored automatically", restore)
         }

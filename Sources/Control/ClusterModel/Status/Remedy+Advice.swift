@@ -104,7 +104,7 @@ extension Remedy {
             "if no copy of the data is left, delete the cluster\(remains) and recreate it"
         case .acceptDamage(let id):
             "to continue with the newest data that can be read, which may lose acknowledged "
-                + "writes, \(approve(id))"
+                + "writes and damaged keys, \(approve(id))"
         case .saveDeletedFiles:
             "save it before the process exits (`etcdctl snapshot save`; for real etcd, copy the "
                 + "deleted `db` that the process holds open) and restore from the copy"

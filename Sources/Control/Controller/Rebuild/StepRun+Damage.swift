@@ -25,8 +25,12 @@ extension StepRun {
         guard let end = snapshot.end else {
             throw OperatorError(.process, "the salvage of \(name) reported no end of its data")
         }
-        memory.note(.readable(end), of: name)
-        return .changed(from: before, to: "readable up to revision \(snapshot.revision), \(end)")
+        memory.note(snapshot.dropped == nil ? .readable(end) : .incomplete(end), of: name)
+        let lost = snapshot.dropped.map { ", without \($0.what)" } ?? ""
+        return .changed(
+            from: before,
+            to: "readable up to revision \(snapshot.revision), \(end)\(lost)"
+        )
     }
 }
 

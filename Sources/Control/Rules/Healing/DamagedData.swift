@@ -7,7 +7,7 @@ extension ClusterView {
     var salvageableVoters: [MemberView] {
         damagedVoters.filter { member in
             switch member.observed.examinedDamage {
-            case nil, .readable?: true
+            case nil, .readable?, .incomplete?: true
             case .unreadable?: false
             case .failed(let attempts)?: attempts < Self.maxSalvageAttempts
             }
@@ -26,6 +26,21 @@ extension ClusterView {
 
     /// A user has approved a recovery without any intact voter, and there is data to try.
     var mayRecoverFromDamage: Bool { record.isRecoveryApproved && !salvageableVoters.isEmpty }
+
+    /// The newest data lacks damaged records, and any backup lacks newer ones. A person must
+    /// choose.
+    func askAbout(_ dropped: Recovery.Dropped, in recovery: Recovery, _ findings: inout Findings)
+        -> Proposal
+    {
+        var why =
+            "\(recovery.source?.survivor ?? "a member") has the newest data, up to revision "
+            + "\(dropped.newestRevision), but has lost \(dropped.what)"
+        if let saved = revisionToCompareWithSurvivor {
+            why += ". The backups, which `restore` would use, end at revision \(saved)"
+        }
+        let remedy = Remedy.acceptDamage(clusterID: record.clusterID)
+        return findings.refuse(.everythingLost, why, advising: remedy, seen)
+    }
 
     /// No voter is left, and no backup is restored automatically. Nil unless damaged data may help.
     func handleDamagedData(_ what: String, _ findings: inout Findings) -> Proposal? {

@@ -36,7 +36,8 @@ package struct MemberTools: RecoveryTools {
             "snapshot", "salvage", "--data-dir", copy.data, "--output", snapshot,
             "--write-out", "json",
         ]
-        if copy.isDamaged { arguments.append("--skip-damage") }
+        // The result is used without a person's approval only if nothing was dropped.
+        if copy.isDamaged { arguments.append("--drop-damaged") }
         let log = copy.folder + "/salvage.log"
         let output = try await runner.run(programs.embeddedPath, arguments, log: log)
         let revision = try Self.revision(in: output, of: "snapshot salvage")
@@ -51,6 +52,9 @@ package struct MemberTools: RecoveryTools {
         let last = try toolResult(SalvagedPosition.self, in: output, failure: failure)
         let commit = last.raftIndex - min(last.entriesCommitted, last.raftIndex)
         salvaged.end = WALEnd(term: last.raftTerm, index: last.raftIndex, commit: commit)
+        salvaged.dropped = last.lost.map {
+            Recovery.Dropped(what: $0, newestRevision: last.newestRevision ?? revision)
+        }
         return salvaged
     }
 
@@ -58,6 +62,8 @@ package struct MemberTools: RecoveryTools {
         let raftTerm: UInt64
         let raftIndex: UInt64
         let entriesCommitted: UInt64
+        let lost: String?
+        let newestRevision: Int64?
     }
 
     package func stage(

@@ -16,7 +16,7 @@ struct PodReplacedData: ReplacedData, PodPort {
         etcd: String?
     ) async throws(OperatorError) -> Recovery.SourceSnapshot {
         // The agent uses the etcd of its own Pod, if that has one.
-        try await send(.salvage, to: member).required(\.salvaged)
+        try await send(.salvage(readsDropped: true), to: member).required(\.salvaged)
     }
 
     /// Skips unreachable volumes: their temporary files take space, but are cleared before any

@@ -81,7 +81,14 @@ extension ClusterView {
 
     /// The restore of backed-up changes that a recovery's survivor lacks (safety rule 4). Nil if
     /// there are none, or they have been out of reach for too long; they stay in the store.
+    ///
+    /// A user who is asked about damaged records may also answer with a restore.
     package var restoreBeyondSurvivor: ClusterSpec.Restore? {
+        if unapprovedDrop != nil, let declared = spec.restore, !record.hasRestored(declared.id),
+            refusedRestore == nil, !spec.paused
+        {
+            return declared
+        }
         guard let recovery = record.activity.recovery, recovery.phase == .building,
             recovery.restore == nil,
             recovery.failedBuilds == nil, let salvaged = recovery.salvaged,
@@ -89,6 +96,7 @@ extension ClusterView {
             let saved = revisionToCompareWithSurvivor
         else { return nil }
         func isNewer(_ revision: Int64) -> Bool {
+            if let dropped = unapprovedDrop { return revision >= dropped.newestRevision }
             if revision > salvaged.revision { return true }
             // An intact source wins a tie.
             if revision == salvaged.revision, recovery.source?.isDamaged == true { return true }

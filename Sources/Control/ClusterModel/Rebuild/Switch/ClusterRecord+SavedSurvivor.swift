@@ -9,7 +9,7 @@ extension ClusterRecord {
     package func hasSavedSurvivor(status: ClusterStatus?, backups: BackupObservation?) -> Bool {
         guard let recovery = activity.recovery, recovery.restore == nil,
             let source = recovery.source,
-            let revision = recovery.salvaged?.revision,
+            let revision = recovery.salvaged?.revision, recovery.salvaged?.dropped == nil,
             member(source.survivor)?.departure?.isSuspect != true,
             let saved = backups?.logEnd(of: incarnation), saved >= revision
         else { return false }

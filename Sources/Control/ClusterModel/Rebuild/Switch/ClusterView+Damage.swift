@@ -2,11 +2,20 @@
 package enum ExaminedDamage: Hashable, Sendable {
     /// The snapshot passed its checks, and ends at this entry.
     case readable(WALEnd)
+    /// Like `readable`, but the snapshot lacks damaged records.
+    case incomplete(WALEnd)
     case unreadable
     /// The tool failed this often, for reasons that may lie in the data.
     case failed(attempts: Int)
 
-    package var end: WALEnd? { if case .readable(let end) = self { end } else { nil } }
+    package var end: WALEnd? {
+        switch self {
+        case .readable(let end), .incomplete(let end): end
+        case .unreadable, .failed: nil
+        }
+    }
+
+    package var isIncomplete: Bool { if case .incomplete = self { true } else { false } }
 }
 
 extension DirectoryState {
@@ -30,8 +39,16 @@ extension ClusterView {
         !record.isRecoveryApproved && hasLostAllData && damagedVoters.count > 1
     }
 
+    /// What the recovery would give up of damaged data, unless a user has approved that.
+    package var unapprovedDrop: Recovery.Dropped? {
+        guard let recovery = record.activity.recovery, recovery.restore == nil,
+            !record.isRecoveryApproved
+        else { return nil }
+        return recovery.salvaged?.dropped
+    }
+
     /// Where the delta log ends. Damaged data may be older than the last full backup too.
-    var revisionToCompareWithSurvivor: Int64? {
+    package var revisionToCompareWithSurvivor: Int64? {
         let logged: Int64? = seen.backups?.logEnd(of: record.incarnation)
         guard record.activity.recovery?.source?.isDamaged == true, let last = seen.backups?.last,
             last.incarnation == record.incarnation
@@ -47,7 +64,8 @@ extension ClusterRecord {
         guard let recovery = activity.recovery, let source = recovery.source,
             source.isDamaged == true, member(source.survivor)?.departure?.isSuspect != true,
             let restore = recovery.restore, restore.origin == .dataLoss,
-            let salvaged = recovery.salvaged, salvaged.revision > restore.revision
+            let salvaged = recovery.salvaged,
+            salvaged.dropped?.newestRevision ?? salvaged.revision > restore.revision
         else { return }
         dropRestore()
         let why = "the damaged data of \(source.survivor) is newer than \(restore.source)"

@@ -28,7 +28,8 @@ extension ClusterRecord {
             recovered = (restore.parent?.revision ?? restore.revision, time)
         } else if let salvaged = recovery.salvaged, let survivor = recovery.source?.survivor {
             let isDamaged = recovery.source?.isDamaged == true
-            source = isDamaged ? "damaged member \(survivor)" : "member \(survivor)"
+            let lost = salvaged.dropped.map { ", without \($0.what)" } ?? ""
+            source = isDamaged ? "damaged member \(survivor)\(lost)" : "member \(survivor)"
             recovered = (salvaged.revision, observed.first { $0.name == survivor }?.revisionTime)
         } else {
             return nil

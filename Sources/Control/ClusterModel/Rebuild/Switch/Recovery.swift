@@ -95,6 +95,19 @@ package struct Recovery: Hashable, Sendable, Codable {
         }
     }
 
+    /// What a snapshot of damaged data had to leave out. Only a person may decide to go on with it.
+    package struct Dropped: Hashable, Sendable, Codable {
+        /// The keys or revisions, as text.
+        package var what: String
+        /// Of the intact records. The snapshot may end before it.
+        package var newestRevision: Int64
+
+        package init(what: String, newestRevision: Int64) {
+            self.what = what
+            self.newestRevision = newestRevision
+        }
+    }
+
     package struct SourceSnapshot: Hashable, Sendable, Codable {
         /// The path, relative to the cluster's directory.
         package var snapshot: String
@@ -113,6 +126,7 @@ package struct Recovery: Hashable, Sendable, Codable {
         package var revokesLeases: Bool?
         /// The last entry in a snapshot of damaged data.
         package var end: WALEnd?
+        @Shared package var dropped: Dropped?
 
         package init(snapshot: String, hasHash: Bool, revision: Int64, bump: Int64) {
             self.snapshot = snapshot

@@ -124,7 +124,11 @@ extension ClusterView {
         if candidates.isEmpty, mayRankMembersLater {
             return [.act(.deferSalvage, because: recovery.why)]
         }
-        let newer = damaged.compactMap(Candidate.init).filter { copy in
+        // Any intact copy has the records that incomplete data lacks.
+        let usable = damaged.filter {
+            candidates.isEmpty || $0.observed.examinedDamage?.isIncomplete != true
+        }
+        let newer = usable.compactMap(Candidate.init).filter { copy in
             candidates.allSatisfy { $0.isOlder(than: copy) }
         }
         let best = (candidates + newer).max()
@@ -196,6 +200,7 @@ extension ClusterView {
             return .wait(for: "the state of the delta log", because: absence.message)
         }
         guard let wanted = restoreBeyondSurvivor else {
+            if let dropped = unapprovedDrop { return askAbout(dropped, in: recovery, &findings) }
             if recovery.destination != seedDestination {
                 return .act(.placeSeeds(seedDestination), because: recovery.why)
             }
@@ -206,11 +211,20 @@ extension ClusterView {
         }
         let fetched = seen.fetched(for: wanted)
         guard let prepared = fetched, prepared.failure == nil else {
-            let what = "the backed-up changes that the surviving member lacks"
+            let what =
+                wanted.origin == .requested
+                ? "the backup for restore \(wanted.id)"
+                : "the backed-up changes that the surviving member lacks"
             if let failure = fetched?.failure {
                 findings.note(.degraded, .restoreFailed, "cannot fetch \(what): \(failure)")
             }
             return .wait(for: what, because: recovery.why)
+        }
+        if wanted.origin == .requested {
+            return .act(
+                .beginRestore(prepared),
+                because: "spec.restore has the new id \(wanted.id)"
+            )
         }
         let why =
             "\(prepared.source) has changes missing from the surviving member, whose data ends at "
