@@ -42,13 +42,13 @@ extension KubernetesWorld: MemberWorld {
         processes.append(process)
         note(.start, "\(process.name) starts on \(container.node.name)")
         stage.plan(in: stage.generator.within(5_000...300_000)) { [unowned self] in
-            if container.memberProcess === process { boot(process, on: container.volume.disk) }
+            if container.memberProcess === process { boot(process, in: container) }
         }
         return process
     }
 
-    private func boot(_ process: SimulatedProcess, on disk: MemoryDisk) {
-        let data = process.data
+    private func boot(_ process: SimulatedProcess, in container: Container) {
+        let (data, disk) = (process.data, container.volume.disk)
         // The agent has that port.
         if process.harmfulFlag == .takesPort {
             return end(process, .code(69), HarmfulFlag.portError)
@@ -61,6 +61,17 @@ extension KubernetesWorld: MemberWorld {
             let hasLog = try disk.status(Replica.folder(data)) != nil
             if !hasLog, try !createLog(of: process, on: disk) { return }
             try createDatabase(in: data, on: disk)
+            let converted = data + "/member/store/rows.mdb"
+            if options.convertsData, container.image != Self.firstImage {
+                try disk.replace(converted, with: [])
+            } else if try disk.status(converted) != nil {
+                stage.count(.convertedDataRefused)
+                return end(
+                    process,
+                    .code(66),
+                    "the files have the format of another version of LMDB"
+                )
+            }
             let replica = try Replica(data, on: disk)
             replica.heardAt = stage.now
             process.replica = replica

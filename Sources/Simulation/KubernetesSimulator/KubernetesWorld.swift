@@ -127,8 +127,10 @@ final class KubernetesWorld: @unchecked Sendable {  // because one thread drives
     var activeOperator: OperatorProcess? { operators.first { !$0.isDeposed } }
 
     private func upgradeOperator() {
-        guard options.startsBelowFloor, !isUpgraded, record?.activity == .serving else { return }
-        (isUpgraded, outdatedImage) = (true, Self.firstImage)
+        guard options.startsBelowFloor || options.convertsData, !isUpgraded,
+            record?.activity == .serving
+        else { return }
+        (isUpgraded, outdatedImage) = (true, options.startsBelowFloor ? Self.firstImage : nil)
         for process in operators { process.kill("because it is upgraded") }
     }
 

@@ -459,8 +459,9 @@ final class OperatorChecker: @unchecked Sendable {  // because one thread drives
         }
         let revision = logs.map(\.story.revision).max() ?? 0
         let restore = record.activity.recovery?.restore
+        let dropped = checkDroppedKey(record)
         let known = acknowledged.keys.filter { key in
-            logs.contains { $0.story.store[key] != nil }
+            key != dropped && logs.contains { $0.story.store[key] != nil }
         }
         successors[clusterID] = PendingCluster(
             store: store,

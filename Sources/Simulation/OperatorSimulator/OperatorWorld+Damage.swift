@@ -1,6 +1,7 @@
 import ClusterModel
 import DiskIO
 import SeededRandom
+import SimulationKit
 import StorageDoubles
 
 extension OperatorWorld {
@@ -28,6 +29,10 @@ extension OperatorWorld {
             do {
                 checker.damagedLogs[victim.data] = try Replica.Log(victim.data, on: disk)
                 try SimulatedDatabase.write(applied, in: victim.data, on: disk)
+                if options.damagesRecords, let key = replica.story.store.keys.min() {
+                    let path = SimulatedDatabase.damagedKeyPath(in: victim.data)
+                    try disk.replace(path, with: Array(key.utf8))
+                }
                 let first: String? = try disk.list(folder).first { $0.hasSuffix(".wal") }
                 if let first { try disk.rot("\(folder)/\(first)", at: byte, bit: 3) }
             } catch {
@@ -39,10 +44,29 @@ extension OperatorWorld {
 }
 
 extension OperatorChecker {
+    /// The damaged key that a rebuild leaves out. That needs an approval, and no intact copy.
+    func checkDroppedKey(_ record: ClusterRecord) -> String? {
+        guard let recovery = record.activity.recovery, let key = recovery.salvaged?.dropped?.what
+        else { return nil }
+        guard recovery.restore == nil else { return key }
+        world.stage.count(.damagedRecordDropped)
+        if !agreedRecoveries.contains(record.clusterID) {
+            report(Self.consent, "key \(key) was dropped without approval")
+        }
+        if record.voters.contains(where: { world.log(of: $0) != nil }) {
+            report(Self.loss, "key \(key) was dropped, although a member has it")
+        }
+        return key
+    }
+
     /// What the members' damaged WALs held, if a rebuild must not give that up. A requested restore
     /// may.
     func salvageableLogs(_ record: ClusterRecord) -> [Replica.Log] {
         if let restore = record.activity.recovery?.restore, restore.origin != .dataLoss {
+            return []
+        }
+        if world.options.damagesRecords, record.voters.contains(where: { world.log(of: $0) != nil })
+        {
             return []
         }
         return record.voters.compactMap { member -> Replica.Log? in

@@ -11,6 +11,9 @@ enum SimulatedDatabase {
     /// The file has the last applied index and term in its first line, and then a snapshot.
     static func path(in data: String) -> String { data + "/member/store/applied" }
 
+    /// The file has the key whose record is damaged.
+    static func damagedKeyPath(in data: String) -> String { data + "/member/store/damaged-key" }
+
     static func write(_ applied: ArraySlice<Entry>, in data: String, on disk: any Disk)
         throws(DiskError)
     {
@@ -20,7 +23,7 @@ enum SimulatedDatabase {
         try disk.replace(path(in: data), with: head + rows.bytes)
     }
 
-    /// Like `snapshot salvage --skip-damage`, and with the same reader of the WAL.
+    /// Like `snapshot salvage --drop-damaged`, and with the same reader of the WAL.
     static func salvage(_ copy: SurvivorCopy, on disk: any Disk) throws(OperatorError)
         -> Recovery.SourceSnapshot
     {
@@ -50,7 +53,14 @@ enum SimulatedDatabase {
         )
         let rows = SimulatedSnapshot(reading: Array(bytes.dropFirst(head.count + 1)))
         let later: [Command] = remnant.entries.map { Command($0.data) }
-        let snapshot = SimulatedSnapshot(rows.commands + later)
+        var commands = rows.commands + later
+        var dropped: Recovery.Dropped?
+        if try disk.status(damagedKeyPath(in: copy.data)) != nil {
+            let key = String(decoding: try disk.read(damagedKeyPath(in: copy.data)), as: UTF8.self)
+            dropped = .init(what: key, newestRevision: SimulatedSnapshot(commands).story.revision)
+            commands.append(.delete(key: key))
+        }
+        let snapshot = SimulatedSnapshot(commands)
         let file = copy.folder + "/salvaged.db"
         try disk.replace(file, with: snapshot.bytes)
         var salvaged = Recovery.SourceSnapshot(
@@ -61,6 +71,7 @@ enum SimulatedDatabase {
         )
         let lastTerm: UInt64 = remnant.entries.last?.term.rawValue ?? term
         salvaged.end = WALEnd(term: lastTerm, index: index + UInt64(later.count), commit: index)
+        salvaged.dropped = dropped
         return salvaged
     }
 }

@@ -29,7 +29,10 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
     package var hasUsers = false
     /// Whether a release below the floor creates the cluster, and the operator is then upgraded.
     package var startsBelowFloor = false
-    /// Whether `spec.image` names that release.
+    /// Whether 0.6.0 creates the cluster, and each harmful flag comes with an upgrade of the
+    /// members, which converts their data.
+    package var convertsData = false
+    /// Whether `spec.image` names the release below the floor.
     package var pinsFirstImage = false
     /// Whether the spec omits `spec.tls.mode`.
     package var usesDefaultTLS = false
@@ -56,6 +59,7 @@ package struct KubernetesOptions: Hashable, Sendable, CustomStringConvertible {
         if originals > 0 { parts.append("adopts \(originals) members") }
         if removesMemberOnStop { parts.append("their preStop hook removes them") }
         if hasUsers { parts.append("has users") }
+        if convertsData { parts.append("an upgrade converts the data") }
         if startsBelowFloor { parts.append("starts below the floor") }
         if pinsFirstImage { parts.append("spec.image pins that release") }
         if usesDefaultTLS { parts.append("the default TLS mode") }

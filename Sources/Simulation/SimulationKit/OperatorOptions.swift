@@ -22,6 +22,8 @@ package struct OperatorOptions: Hashable, Sendable {
     package var usesDefaultTLS = false
     /// Whether the fault `damage` hits all or most WALs at once, and leaves the databases intact.
     package var damagesMany = false
+    /// Whether that fault also damages the record of one key.
+    package var damagesRecords = false
     /// Whether each learner's database is as large as the default quota.
     package var hasLargeLearners = false
     /// Whether the fault `memberStop` makes a member receive a slow snapshot instead.
@@ -60,6 +62,7 @@ extension OperatorOptions: CustomStringConvertible {
         if asksForConsent { parts.append("quorumLoss.policy Manual") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if damagesMany { parts.append("damage to many WALs") }
+        if damagesRecords { parts.append("damaged records") }
         if hasLargeLearners { parts.append("learners that fill the quota") }
         if receivesSlowly { parts.append("slow snapshots") }
         if let mistake { parts.append("injected bug \(mistake.rawValue)") }

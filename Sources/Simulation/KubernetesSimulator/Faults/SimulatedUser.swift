@@ -86,6 +86,11 @@ final class SimulatedUser {
         }
         if hasBadSidecar { spec["pod", "sidecars"] = [["name": "exporter", "image": "exporter"]] }
         if options.pinsFirstImage { spec["image"] = .string(KubernetesWorld.firstImage) }
+        if options.convertsData, harmfulFlag != nil, restartedAt == nil,
+            world.operatorImage != KubernetesWorld.firstImage
+        {
+            restartedAt = world.wallNow.description
+        }
         if let restartedAt { spec["restartedAt"] = .string(restartedAt) }
         if image > 0 { spec["image"] = .string("etcd-operator:\(image)") }
         if storageClass > 0 { spec["storage", "storageClassName"] = .string(className) }

@@ -13,7 +13,7 @@ import StorageDoubles
 final class Container: ProcessHost, @unchecked Sendable {  // because one thread drives the world
     private unowned let world: KubernetesWorld
     let podUID: String
-    private let image: String
+    let image: String
     let node: SimulatedNode
     let volume: SimulatedVolume
     let startedAt: Int

@@ -150,6 +150,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case stoppedForDeletedDatabase
     /// A recovery chose a member with damaged data as its survivor.
     case damageSalvaged
+    /// That data lacked a damaged record.
+    case damagedRecordDropped
     /// The user raised the quota, as a halted change of engine or adoption advised.
     case quotaRaisedAsAdvised
     /// A member finished receiving a snapshot that took longer than `replaceAfter`.
@@ -240,6 +242,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     /// A member got the operator's image while another still ran one below the floor.
     case podRenewedBelowFloor
     case upgradedAsAdvised
+    /// A rollback gave a member 0.6.0 again, which refused its converted data.
+    case convertedDataRefused
 
     // Counters of the sites world.
 
