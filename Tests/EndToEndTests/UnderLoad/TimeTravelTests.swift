@@ -54,9 +54,12 @@ extension EndToEndTests {
                 for goal in [["--time", times[2]], ["--revision", first], ["--to", third]] {
                     let planned = try await loaded.plan(goal)
                     #expect(planned.contains("\nRestorable:   revision "), "\(planned)")
+                    // Nothing is left out if the log was read in that very millisecond.
+                    let isExact = planned.contains("Observed at:  \(times[2])\n")
                     let told =
                         goal[0] == "--time"
-                        ? ["Observed at", "After that"] : ["Written:      between"]
+                        ? ["Observed at"] + (isExact ? [] : ["After that"])
+                        : ["Written:      between"]
                     for words in told + [
                         "\nSource:", "Users, roles", "(0 in the full backup) will be revoked",
                     ] {
