@@ -63,15 +63,16 @@ extension ScenarioCluster {
     }
 
     /// The operator's certificates have ECDSA keys, so an updated member completes no handshake.
+    static let rsaCiphers =
+        #""settings":{"extraArgs":{"tls-max-version":"TLS1.2","#
+        + #""cipher-suites":"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}}"#
+
     fileprivate func applyAndRevertRSACiphers(members count: Int) async throws {
         let identity = "{.status.clusterID} {.status.members[*].id}"
         let before = try await get(identity)
         // One step, because a step ends with a write, which a single member may refuse meanwhile.
         try await step("edit and revert the cipher list of a cluster of \(count)") {
-            try await patch(
-                #"{"settings":{"extraArgs":{"tls-max-version":"TLS1.2","#
-                    + #""cipher-suites":"TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"}}}"#
-            )
+            try await patch("{\(Self.rsaCiphers)}")
             try await waitForAdviceToRevert("cipher-suites")
             try await patch(#"{"settings":null}"#)
             try await waitUntilReady(members: count)

@@ -12,6 +12,23 @@ extension ScenarioTests {
     /// size of the data.
     @Test(.allScenarios, .kubeLab)
     func `a standby is promoted after its source's namespace is deleted`() async throws {
+        try await loadAndPromoteStandby()
+    }
+
+    @Test(.scenarios("upgrade"), .kubeLab)
+    func `a standby of the previous release is converted and promoted`() async throws {
+        let new = try #require(environment("E2E_IMAGE"))
+        let old = try #require(environment("E2E_PREVIOUS_IMAGE"))
+        let checkout = try #require(environment("E2E_PREVIOUS_CHECKOUT"))
+        try await loadAndPromoteStandby(release: (old, checkout)) { source in
+            try await source.step("helm upgrade") { try await upgradeOperator(source, to: new) }
+        }
+    }
+
+    private func loadAndPromoteStandby(
+        release: (image: String, checkout: String)? = nil,
+        meanwhile: (_ source: ScenarioCluster) async throws -> Void = { _ in }
+    ) async throws {
         let mebibytes = environment("E2E_STANDBY_MIB").flatMap { Int($0) } ?? 16
         try await S3Server.withMoto(on: Self.labAddress) { server in
             let store = """
@@ -20,8 +37,12 @@ extension ScenarioTests {
                 """
             let secure = "tls: {mode: Auto}, auth: {enabled: true}"
             let manifest = ScenarioCluster.manifest("{\(secure)}")
-            try await ScenarioCluster.run("source", manifest: manifest, access: .secrets) {
-                source in
+            try await ScenarioCluster.run(
+                "source",
+                manifest: manifest,
+                access: .secrets,
+                release: release
+            ) { source in
                 let site = ScenarioNamespace(name: source.namespace.name + "-standby")
                 try await source.step("write \(mebibytes) MiB") { try await source.fill(mebibytes) }
                 let edited: String =
@@ -46,6 +67,7 @@ extension ScenarioTests {
                         )
                         try await site.awaitReady()
                     }
+                    try await meanwhile(source)
                     try await Task.sleep(for: .seconds(25))
                     try #require(try await !source.hasRelayedSnapshot())
                     try await promote(site, afterLosing: source)
@@ -117,10 +139,20 @@ extension ScenarioTests {
         // Members that joined later would have other names.
         let names = try await site.get(ScenarioCluster.object, "{.status.members[*].name}")
         try #require(names == "quickstart-0 quickstart-1 quickstart-2")
+        try await site.requireFill()
     }
 }
 
 extension ScenarioNamespace {
+    /// Reads the first batch that `fill` wrote.
+    func requireFill() async throws {
+        let batch = RangeRequest.with {
+            ($0.key, $0.rangeEnd) = (Data("fill/0/".utf8), Data("fill/00".utf8))
+        }
+        let sizes = try await read(batch).kvs.map { $0.value.count }
+        try #require(sizes == Array(repeating: 16 << 10, count: 32))
+    }
+
     fileprivate func awaitReady() async throws {
         let ready = #"{.status.conditions[?(@.type=="Ready")].status}"#
         try await pollKubernetes("the standby is ready", within: .seconds(600)) {
@@ -131,7 +163,7 @@ extension ScenarioNamespace {
 
 extension ScenarioCluster {
     /// Writes incompressible values of 16 KiB.
-    fileprivate func fill(_ mebibytes: Int) async throws {
+    func fill(_ mebibytes: Int) async throws {
         let client = try await ScenarioSecrets(in: namespace).client(in: namespace)
         defer { Task { await client.close() } }
         let noise = try #require(FileHandle(forReadingAtPath: "/dev/urandom"))

@@ -83,6 +83,72 @@ extension ScenarioTests {
         }
     }
 
+    @Test(.scenarios("upgrade"), .kubeLab)
+    func `old members are recovered, converted, and taken back as the changelog says`()
+        async throws
+    {
+        let new = try #require(environment("E2E_IMAGE"))
+        let old = try #require(environment("E2E_PREVIOUS_IMAGE"))
+        let checkout = try #require(environment("E2E_PREVIOUS_CHECKOUT"))
+        try await ScenarioCluster.run(
+            "convert",
+            manifest: ScenarioCluster.manifest(
+                "{healing: {unhealthyAfter: 10s, quorumLoss: {after: 5s}}}"
+            ),
+            access: .secrets,
+            release: (old, checkout)
+        ) { cluster in
+            try await cluster.fill(1)
+            try await cluster.step("helm upgrade") { try await upgradeOperator(cluster, to: new) }
+            try await cluster.step("destroy two volumes") {
+                try await replaceVolumes(of: try await cluster.followers(), in: cluster)
+            }
+            try await cluster.requireMembers(toRun: old)
+            try await cluster.step("roll back a member that has converted its data") {
+                try await cluster.patch(
+                    #"{"restartedAt":"2026-01-01T00:00:00Z",\#(ScenarioCluster.rsaCiphers)}"#
+                )
+                try await cluster.awaitRollback(amid: [old, new])
+            }
+            try await cluster.step("revert the setting") {
+                try await cluster.patch(#"{"settings":null}"#)
+                try await cluster.plugin("rollout status quickstart", prints: "is rolled out")
+            }
+            try await cluster.requireMembers(toRun: new)
+            try await cluster.namespace.requireFill()
+            try await goBack(cluster)
+            try await cluster.requireMembers(toRun: old)
+            try await cluster.namespace.requireFill()
+        }
+    }
+
+    /// The writer does not stop, so only its writes before the snapshot must be kept.
+    private func goBack(_ cluster: ScenarioCluster) async throws {
+        let directory = try TemporaryDirectory("etcd-operator-files")
+        defer { directory.remove() }
+        let (file, kept) = ("\(directory.path)/back.db", cluster.writes)
+        try await cluster.plugin("exec quickstart -- etcdctl snapshot save \(file)")
+        let port = freePorts(1)[0]
+        let server = try Program(
+            try #require(installed("python3")),
+            ["-m", "http.server", "--bind", Self.labAddress, "\(port)"],
+            directory: directory.path
+        )
+        defer { server.signal(9) }
+        let from = "{url: 'http://\(Self.labAddress):\(port)/back.db'}"
+        try await cluster.step("go back", keeping: kept) {
+            let namespace = cluster.namespace
+            try await replaceOperator(of: cluster) { try await ScenarioOperator.rollBack() }
+            try await namespace.kubectl("delete", ScenarioCluster.object)
+            let kinds = "pvc,configmap,secret"
+            try await namespace.kubectl("delete", kinds, "-l", ScenarioCluster.selector)
+            try await namespace.apply(
+                ScenarioCluster.manifest("{restore: {id: back, from: \(from)}}")
+            )
+            try await cluster.waitUntilReady()
+        }
+    }
+
     /// The new cluster's spec omits the TLS mode, and the writer never has a certificate.
     @Test(.scenarios("upgrade"))
     func `an old plaintext cluster stays open, and a new one stays closed after going back`()
@@ -151,6 +217,18 @@ extension ScenarioCluster {
         let found = record.filter { keys.contains($0.key) }
         if found.count < keys.count { throw ScenarioFailure("the record has only \(found.keys)") }
         return NSDictionary(dictionary: found)
+    }
+
+    /// Waits until the rollout has halted, and all members serve again with these images.
+    fileprivate func awaitRollback(amid expected: Set<String>) async throws {
+        try await pollKubernetes("the rollout halts", within: .seconds(300)) {
+            try await get(#"{.status.conditions[?(@.type=="Stalled")].status}"#) == "True"
+        }
+        try await pollKubernetes("all members serve again", within: .seconds(300)) {
+            try await get("{.status.readyReplicas}") == "3"
+        }
+        let found = try await images(of: "etcd-operator.dev/member")
+        if found != expected { throw ScenarioFailure("members run \(found), not \(expected)") }
     }
 
     fileprivate func requireMembers(toRun image: String) async throws {
