@@ -79,6 +79,7 @@ extension EndToEndTests {
             try await eventually("the status names the key") {
                 let loss = try cluster.status()["lastDataLoss"] as? [String: Any]
                 return (loss?["source"] as? String)?.hasSuffix("without key large") == true
+                    && loss?["recoveredTime"] == nil
             }
             await cluster.stop()
         }

@@ -30,7 +30,9 @@ extension ClusterRecord {
             let isDamaged = recovery.source?.isDamaged == true
             let lost = salvaged.dropped.map { ", without \($0.what)" } ?? ""
             source = isDamaged ? "damaged member \(survivor)\(lost)" : "member \(survivor)"
-            recovered = (salvaged.revision, observed.first { $0.name == survivor }?.revisionTime)
+            // Data without some records is complete up to no time.
+            let time = observed.first { $0.name == survivor }?.revisionTime
+            recovered = (salvaged.revision, salvaged.dropped == nil ? time : nil)
         } else {
             return nil
         }
@@ -39,6 +41,7 @@ extension ClusterRecord {
             guard let revision, revision >= highest.revision else { return }
             if revision > highest.revision || highest.time == nil { highest = (revision, time) }
         }
+        consider(recovery.salvaged?.dropped?.newestRevision, nil)
         for member in observed { consider(member.revision, member.revisionTime) }
         if let log, log.isAstray != true {
             consider(log.revision, log.time)
