@@ -39,13 +39,10 @@ import Testing
         #expect(warnings.first?.member == "orders-3" && warnings.first?.weight == .advice)
     }
 
-    @Test func `a snapshot warns if it may outgrow the quota in the embedded engine`() {
-        var spec = ClusterSpec()
-        #expect(spec.quotaShortfall(forSnapshotOf: 5 << 30) == nil)
-        #expect(spec.quotaShortfall(forSnapshotOf: 6 << 30) != nil)
-        spec.engine = upstream
-        #expect(spec.quotaShortfall(forSnapshotOf: 7 << 30) == nil)
-        #expect(spec.quotaShortfall(forSnapshotOf: 8 << 30) != nil)
+    @Test func `a snapshot warns if it fills the quota`() {
+        let spec = ClusterSpec()
+        #expect(spec.quotaShortfall(forDatabaseOf: 7 << 30) == nil)
+        #expect(spec.quotaShortfall(forDatabaseOf: 8 << 30) != nil)
     }
 }
 

@@ -80,7 +80,7 @@ struct RestorePreflight {
         try traits?.checkAuthentication(of: source, spec, record)
         let upstream = spec.isEmbedded || record?.hasEmbeddedMembers == true ? nil : engine
         if engine != nil { try traits?.checkVersion(of: source, upstream: upstream) }
-        if let shortfall = spec.quotaShortfall(forSnapshotOf: size) { Self.warn(shortfall) }
+        if let shortfall = spec.quotaShortfall(forDatabaseOf: size) { Self.warn(shortfall) }
         let worstCase = traits ?? DatabaseTraits(isAuthEnabled: mayHaveAuth)
         let cause = traits == nil ? "if \(source) has" : "because \(source) has"
         let outcome = worstCase.embeddedAuth(spec, record)

@@ -27,25 +27,10 @@ extension ClusterSpec {
             + storage.quota.raise(forDatabaseOf: size)
     }
 
-    /// Like `quotaShortfall(forDatabaseOf:)`, for a snapshot that has yet to be loaded.
-    package func quotaShortfall(forSnapshotOf size: Int64?) -> String? {
-        guard let size else { return nil }
-        let most = largestDatabase(loadedFrom: size)
-        guard most >= storage.quota.bytes else { return nil }
-        return "the data takes up to \(Quantity(bytes: most).rounded), so puts may be rejected "
-            + "until \(storage.quota.raise(forDatabaseOf: most))"
-    }
-
     /// A warning that a change of engine or an adoption may be held for the size of this database.
     package func quotaHoldWarning(forDatabaseOf size: Int64?) -> String? {
-        guard let most = size.map(largestDatabase), !storage.quota.hasRoom(forDatabaseOf: most)
-        else { return nil }
-        return "the data takes up to \(Quantity(bytes: most).rounded) on the new members, so the "
-            + "change may halt until \(storage.quota.raise(forDatabaseOf: most))"
-    }
-
-    /// LMDB needs up to 1.34 times the room of a bbolt file, with values of 4 to 5 KB.
-    private func largestDatabase(loadedFrom size: Int64) -> Int64 {
-        isEmbedded ? size + size / 100 * 35 : size
+        guard let size, !storage.quota.hasRoom(forDatabaseOf: size) else { return nil }
+        return "the data takes up to \(Quantity(bytes: size).rounded) on the new members, so the "
+            + "change may halt until \(storage.quota.raise(forDatabaseOf: size))"
     }
 }

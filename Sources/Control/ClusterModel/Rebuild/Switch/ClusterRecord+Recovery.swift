@@ -181,7 +181,7 @@ extension PreparedRestore {
 
 extension RestoreRecord {
     package init(_ prepared: PreparedRestore, under spec: ClusterSpec, begun: Timestamp) {
-        let caveat = spec.quotaShortfall(forSnapshotOf: prepared.size).map { " (\($0))" } ?? ""
+        let caveat = spec.quotaShortfall(forDatabaseOf: prepared.size).map { " (\($0))" } ?? ""
         self.init(
             id: prepared.id,
             begun: begun,
