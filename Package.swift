@@ -92,7 +92,7 @@ let store: [Target] = [
     ),
     .target(
         name: "LMDBStore",
-        dependencies: ["CLMDB", "CWriteback", "DiskIO", "Encoding", "Keyspace", "Storage"]
+        dependencies: ["CLMDB", "DiskIO", "Encoding", "Keyspace", "Storage"]
     ),
     .target(
         name: "Member",

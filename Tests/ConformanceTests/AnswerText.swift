@@ -21,7 +21,10 @@ struct AnswerText {
 
     /// The call's name and the response's scalar fields, followed by its nested messages.
     func lines(_ label: String, _ message: any SwiftProtobuf.Message) -> [String] {
-        var text = message.textFormatString().split(separator: "\n").map {
+        // Clients skip the `MemberReport` in a Status response.
+        var options = TextFormatEncodingOptions()
+        options.printUnknownFields = false
+        var text = message.textFormatString(options: options).split(separator: "\n").map {
             String($0.drop { $0 == " " })
         }[...]
         let fields = Self.fields(&text)

@@ -30,8 +30,7 @@ import Testing
         try disk.remove("\(sample.path)/00000001.values")
         #expect(try backend.putBackDeletedFiles() == ["00000001.values"])
         try backend.commit(SampleDatabase.batch(puts: 42..<44, size: 600, deletes: [3]))
-        try backend.writeCompactCopy()
-        try backend.adoptCompactCopy()
+        #expect(try backend.defragment() == nil)
         // A damaged meta page can undo the last commit, which the WAL then repeats.
         try backend.commit(WriteBatch(number: 3))
         #expect(try sample.valueFiles().count == 2)

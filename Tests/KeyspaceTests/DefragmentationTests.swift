@@ -62,8 +62,7 @@ import Testing
             let backend = try filled(directory)
             let before = backend.sizeOnDisk
             let view = try backend.openView()
-            try backend.writeCompactCopy()
-            try backend.adoptCompactCopy()
+            #expect(try backend.defragment() == nil)
             #expect(backend.sizeOnDisk < before / 5)
             #expect(backend.sizeInUse <= backend.sizeOnDisk)
             #expect(try revisions(backend) == left)
@@ -76,8 +75,7 @@ import Testing
             #expect(try revisions(view) == left)
             view.close()
             // Defragment again after the old readers are gone, then reopen the store.
-            try backend.writeCompactCopy()
-            try backend.adoptCompactCopy()
+            #expect(try backend.defragment() == nil)
             try backend.commit(batch(4, puts: 5_000..<5_001, deletes: 0..<0))
             backend.close()
             let next = try open(directory)
@@ -92,8 +90,8 @@ import Testing
     func `a crash at any step of a defragmentation leaves an intact store`(step: String) throws {
         try with { directory in
             var backend = try filled(directory)
-            try backend.writeCompactCopy()
             backend.close()
+            try leaveCompactCopy(in: directory)
             let copy = "\(directory)/rows.mdb.compact"
             let files = FileManager.default
             switch step {
@@ -127,8 +125,8 @@ import Testing
                 atPath: copy,
                 withIntermediateDirectories: false
             )
-            let error = #expect(throws: BackendError.self) { try backend.writeCompactCopy() }
-            #expect(error?.path == copy)
+            #expect(try backend.defragment()?.path == copy)
+            #expect(backend.upkeep == .idle)
             try backend.commit(batch(3, puts: 4_000..<4_001, deletes: 0..<0))
             try backend.renewReader()
             #expect(try revisions(backend) == left + [4_000])
@@ -142,8 +140,7 @@ import Testing
             defer { backend.close() }
             for number in 0..<20 as Range<UInt64> {
                 let views = try (0..<10).map { _ in try backend.openView() }
-                try backend.writeCompactCopy()
-                try backend.adoptCompactCopy()
+                #expect(try backend.defragment() == nil)
                 let first = 4_000 + Int64(number)
                 try backend.commit(batch(3 + number, puts: first..<first + 1, deletes: 0..<0))
                 try backend.renewReader()
@@ -183,4 +180,18 @@ import Testing
             #expect(try StoreHash.run(on: other.openView()) != hash)
         }
     }
+}
+
+/// Leaves the files of a closed store as they are just before a compact copy is renamed.
+func leaveCompactCopy(in directory: String) throws {
+    let (files, other) = (FileManager.default, try TemporaryDirectory("keyspace-copy"))
+    defer { other.remove() }
+    try files.copyItem(atPath: directory, toPath: other.path + "/store")
+    let backend = try LMDBBackend(directory: other.path + "/store", mapSize: 1 << 26)
+    #expect(try backend.defragment() == nil)
+    backend.close()
+    try files.moveItem(
+        atPath: other.path + "/store/rows.mdb",
+        toPath: directory + "/rows.mdb.compact"
+    )
 }

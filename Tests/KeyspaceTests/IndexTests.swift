@@ -67,7 +67,10 @@ import Testing
         var index = KeyIndex()
         let key = Array("often".utf8)
         for revision in 2..<2_000 as Range<Int64> { index.put(key.span, Revision(main: revision)) }
-        _ = index.compact(at: 1_990, from: [], limit: 10_000)
+        var dead = ObsoleteRows()
+        // However small the slice, so that the rest of a long history is copied only once.
+        _ = index.compact(at: 1_990, from: [], limit: 1, into: &dead)
+        #expect(dead.count == 1_988)
         #expect(find(key, index)?.count == 10)
         #expect(index.fault == nil)
     }
@@ -166,14 +169,17 @@ import Testing
         _ random: inout Generator
     ) throws {
         let revision = model.revision - Int64(random.below(40))
-        var dead: [RecordKey] = []
+        var dead = ObsoleteRows()
         var next: [UInt8]? = []
         while let start = next {
-            let slice = index.compact(at: revision, from: start, limit: 1 + random.below(3_000))
-            dead += slice.dead
-            next = slice.next
+            next = index.compact(
+                at: revision,
+                from: start,
+                limit: 1 + random.below(3_000),
+                into: &dead
+            )
         }
-        try #require(dead.sorted() == model.compact(at: revision).sorted())
+        try #require(dead.takeFirst(.max) == model.compact(at: revision).sorted())
     }
 
     // MARK: Comparing

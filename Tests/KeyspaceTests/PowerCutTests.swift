@@ -46,8 +46,9 @@ import Testing
             // It drops the first file.
             SampleDatabase.batch(deletes: 3..<7),
             SampleDatabase.batch(puts: 7..<9, size: 3 << 20),
-            // It moves the live values to a new file.
             SampleDatabase.batch(puts: [9], deletes: 7..<9),
+            // It moves the live values to a new file.
+            SampleDatabase.batch(),
         ]
         for batch in batches {
             let before = try backend.allRows()

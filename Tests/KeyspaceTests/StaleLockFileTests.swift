@@ -38,8 +38,8 @@ import Testing
             batch.writes = [.init(bucket: .meta, key: [1], value: [number])]
             try old.commit(batch)
         }
-        try old.writeCompactCopy()
         old.close()
+        try leaveCompactCopy(in: path)
 
         let reader = try lockAsReader(path)
         defer { _ = Glibc.close(reader) }

@@ -25,6 +25,13 @@ import Testing
         try backend.renewReader()
     }
 
+    /// Less the size of the rows.
+    private func deadBytes() throws -> Int64 {
+        try sample.valueFiles().reduce(-backend.sizeInUse) {
+            try $0 + (disk.status("\(sample.path)/\($1)")?.size ?? 0)
+        }
+    }
+
     private func rows(_ revisions: some Sequence<Int64>, size: Int) -> AllRows {
         revisions.map { SampleDatabase.record($0, size: size) }
             .map { [Array("key".utf8), $0.key.bytes, $0.value] }
@@ -64,7 +71,7 @@ import Testing
             let first = 2 + round * 100
             let dead = round == 0 ? [] : (first - 100..<first).filter { $0 % 10 != 0 }
             try commit(SampleDatabase.batch(puts: first..<first + 100, size: 20_000, deletes: dead))
-            #expect(backend.sizeReclaimable < backend.sizeInUse + (8 << 20), "round \(round)")
+            #expect(backend.sizeOnDisk < 2 * backend.sizeInUse + (8 << 20), "round \(round)")
         }
         let live = (2..<6_002 as Range<Int64>).filter { $0 % 10 == 0 || $0 >= 5_902 }
         #expect(try backend.allRows() == rows(live, size: 20_000))
@@ -72,11 +79,10 @@ import Testing
 
     @Test func `a defragmentation gives back all dead values`() throws {
         try commit(SampleDatabase.batch(puts: 2..<102, deletes: stride(from: 2, to: 102, by: 10)))
-        #expect(backend.sizeReclaimable > 20_000)
+        #expect(try deadBytes() > 10_000)
         let before = try backend.allRows()
-        try backend.writeCompactCopy()
-        try backend.adoptCompactCopy()
-        #expect(backend.sizeReclaimable == 0)
+        #expect(try backend.defragment() == nil)
+        #expect(try deadBytes() < 0)
         #expect(try sample.valueFiles() == ["00000002.values"])
         #expect(try backend.allRows() == before)
     }
@@ -84,7 +90,7 @@ import Testing
     @Test func `a damaged value is not moved, and so gets no new checksum`() throws {
         try commit(SampleDatabase.batch(puts: 2..<5, deletes: [4]))
         try disk.open(sample.path + "/00000001.values", .write).write([0], at: 100)
-        let error = #expect(throws: BackendError.self) { try self.backend.writeCompactCopy() }
+        let error = #expect(throws: BackendError.self) { try self.backend.defragment() }
         #expect(error?.kind == .corrupted)
     }
 
@@ -95,6 +101,30 @@ import Testing
         #expect(try backend.putBackDeletedFiles().isEmpty)
         #expect(try backend.allRows() == rows(3..<24, size: 1 << 20))
         #expect(try disk.status(sample.path) == nil)
+    }
+
+    @Test func `a stale copy in place of the deleted rows is replaced, with all other files`()
+        throws
+    {
+        try commit(SampleDatabase.batch(puts: 2..<4))
+        let stale = Array(try readFile(sample.path + "/rows.mdb"))
+        for name in try disk.list(sample.path) { try disk.remove("\(sample.path)/\(name)") }
+        try commit(SampleDatabase.batch(puts: [4]))
+        #expect(try backend.putBackDeletedFiles().isEmpty)
+        try disk.replace(sample.path + "/rows.mdb", with: stale)
+        #expect(try backend.putBackDeletedFiles() == ["00000001.values", "rows.mdb"])
+        try commit(SampleDatabase.batch(puts: [5]))
+        backend.close()
+        #expect(try sample.open().allRows() == rows(2..<6, size: 2_000))
+    }
+
+    @Test func `another database at the path of a deleted one is left alone`() throws {
+        try commit(SampleDatabase.batch(puts: [2]))
+        try disk.removeAll(sample.path)
+        try disk.createDirectory(sample.path)
+        try sample.open().close()
+        #expect(try backend.putBackDeletedFiles().isEmpty)
+        #expect(try sample.open().allRows().isEmpty)
     }
 
     @Test func `a failed commit leaves no value behind`() throws {

@@ -45,7 +45,7 @@ import Testing
     @Test func `a member at its connection limit is serving, and its report reaches the probe`()
         async throws
     {
-        var report = ConnectionReport()
+        var report = MemberReport()
         (report.limit, report.address, report.held) = (100, "10.0.0.7", 98)
         let full = try await look { [report] in report.add(to: &$0.status) }
         #expect(full.probe.verdict == .serving)
@@ -53,6 +53,15 @@ import Testing
         #expect(full.probe.connectionLimit == expected)
         let other = try await look { _ in }
         #expect(other.probe.connectionLimit == nil)
+    }
+
+    @Test func `a member that reports its index also reclaims its space`() async throws {
+        var report = MemberReport()
+        (report.indexBytes, report.indexHistoryBytes, report.indexLimit) = (3, 2, 9)
+        let probe = try await look { [report] in report.add(to: &$0.status) }.probe
+        #expect(probe.index == Probe.Index(bytes: 3, historyBytes: 2, limit: 9))
+        #expect(probe.reclaimsSpace && probe.connectionLimit == nil)
+        #expect(try await !look { _ in }.probe.reclaimsSpace)
     }
 
     @Test func `a member without a leader is not serving, and its member list is ignored`()

@@ -85,8 +85,8 @@ extension RunningMembers {
                 compaction.revision = deleted.header.revision
                 compaction.physical = true
                 _ = try await client.compact(compaction)
-                _ = try await client.defragment(timeout: .seconds(20))
-                #expect(try await client.status().dbSize < quota / 2)
+                // Unlike etcd, it needs no defragmentation.
+                #expect(try await client.status().dbSizeInUse < quota / 2)
                 let disarmed = try await alarm(client, .deactivate, .nospace, of: id)
                 #expect(disarmed.map(\.memberID) == [id])
                 #expect(try await client.status().errors.isEmpty)
@@ -400,6 +400,22 @@ extension RunningMembers {
                     }
                     try await group.waitForAll()
                 }
+            }
+        }
+
+        @Test func `an idle member gives back the space of compacted values`() async throws {
+            try await TestCluster.with(size: 1) { cluster in
+                try await cluster.startAll()
+                let client = await cluster.client(0)
+                try await fill(client, 300)
+                try await fill(client, 150)
+                try await fill(client, 150)
+                let before = try await client.status()
+                _ = try await client.compact(.with { $0.revision = before.header.revision })
+                try await eventually("the files shrink") {
+                    try await client.status().dbSize < before.dbSize * 6 / 10
+                }
+                #expect(MemberReport(in: before)?.indexHistoryBytes ?? 0 > 300 * 16)
             }
         }
 

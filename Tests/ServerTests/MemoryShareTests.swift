@@ -55,6 +55,18 @@ import Testing
         #expect(share(cgroups: cgroups, mounts: Self.v2, limits: limits) == 200)
     }
 
+    @Test(arguments: [(100, 2_872), (1_000, 1_072), (1_400, 1_024)])
+    func `an index may take what the other members leave`(each: Int, expected: Int) {
+        let share = MemoryShare(processes: ["1", "2", "3"]) { path in
+            if path == "/proc/meminfo" { return "MemTotal:  3145728 kB\n" }
+            if path.hasSuffix("/status") {
+                return "Name:\tetcd-member\nRssAnon:\t  \(each << 10) kB\n"
+            }
+            return path.hasSuffix("/comm") ? "etcd-member\n" : nil
+        }
+        #expect((share.bytes >> 20, share.unclaimedBytes >> 20) == (1_024, expected))
+    }
+
     @Test func `without the kernel's files a member has the largest budget`() {
         let unknown = MemoryShare(processes: []) { _ in nil }
         #expect(unknown.members == 1)

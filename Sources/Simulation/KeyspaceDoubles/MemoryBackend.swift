@@ -9,7 +9,9 @@ package final class MemoryBackend: Backend {
         var visible = Tables()
         var isClosed = false
         var isCold = false
-        var byteCount = 0
+        var deadBytes = 0
+        var reclaimsPerCommit = 0
+        var liveBytes: Int { committed.byteCount }
     }
 
     private let state = Guarded(State())
@@ -23,12 +25,12 @@ package final class MemoryBackend: Backend {
 
     /// An independent copy of the committed data.
     package func copy() -> MemoryBackend {
-        let (tables, byteCount) = state.withLock { ($0.committed, $0.byteCount) }
+        let (tables, deadBytes) = state.withLock { ($0.committed, $0.deadBytes) }
         let copy = MemoryBackend()
         copy.state.withLock { state in
             state.committed = tables
             state.visible = tables
-            state.byteCount = byteCount
+            state.deadBytes = deadBytes
         }
         return copy
     }
@@ -36,9 +38,9 @@ package final class MemoryBackend: Backend {
     package func commit(_ batch: WriteBatch) throws(BackendError) {
         try withOpen("commit") { state throws(BackendError) in
             var tables = state.committed
-            try tables.apply(batch)
+            let freed = try tables.apply(batch)
             state.committed = tables
-            state.byteCount += batch.byteCount
+            state.deadBytes = max(0, state.deadBytes - state.reclaimsPerCommit) + freed
         }
     }
 
@@ -65,19 +67,15 @@ package final class MemoryBackend: Backend {
         }
     }
 
-    package func writeCompactCopy() throws(BackendError) {
-        try withOpen("defragment") { _ throws(BackendError) in }
+    package var sizeOnDisk: Int64 { Int64(state.withLock { $0.liveBytes + $0.deadBytes }) }
+    package var sizeInUse: Int64 { Int64(state.withLock { $0.liveBytes }) }
+
+    package var upkeep: UpkeepState {
+        state.withLock { $0.reclaimsPerCommit > 0 && $0.deadBytes > 0 ? .due : .idle }
     }
 
-    package func adoptCompactCopy() throws(BackendError) {
-        try withOpen("defragment") { state throws(BackendError) in
-            state.visible = state.committed
-            state.byteCount = state.committed.byteCount
-        }
-    }
-
-    package var sizeOnDisk: Int64 { Int64(state.withLock { $0.byteCount }) }
-    package var sizeInUse: Int64 { sizeOnDisk }
+    /// Makes each commit give back so many of the bytes that deleted rows have taken.
+    package func reclaim(perCommit bytes: Int) { state.withLock { $0.reclaimsPerCommit = bytes } }
 
     /// Call `reopen` to use the backend again.
     package func close() {
@@ -146,13 +144,11 @@ private struct Tables: Sendable {
         _modify { yield &tables[Tables.position(bucket)] }
     }
 
-    var byteCount: Int {
-        tables.reduce(0) { sum, table in
-            zip(table.keys, table.values).reduce(sum) { $0 + $1.0.count + $1.1.count }
-        }
-    }
+    /// Those of the records' values.
+    private(set) var byteCount = 0
 
-    mutating func apply(_ batch: WriteBatch) throws(BackendError) {
+    /// Returns the bytes that it has freed.
+    mutating func apply(_ batch: WriteBatch) throws(BackendError) -> Int {
         for record in batch.records {
             let key = record.key.bytes
             if let last = self[.key].keys.last, !last.precedes(key) {
@@ -160,7 +156,10 @@ private struct Tables: Sendable {
                 throw MemoryBackend.error(.corrupted, "commit", detail)
             }
             self[.key][key] = record.value
+            byteCount += record.value.count
         }
+        let freed = batch.deletions.reduce(0) { $0 + (self[.key][$1.bytes]?.count ?? 0) }
+        byteCount -= freed
         let before = self[.key].count
         self[.key].remove(ascending: batch.deletions.map(\.bytes))
         guard before - self[.key].count == batch.deletions.count else {
@@ -173,6 +172,7 @@ private struct Tables: Sendable {
             }
             self[write.bucket][write.key] = write.value
         }
+        return freed
     }
 
     private static func position(_ bucket: Bucket) -> Int {

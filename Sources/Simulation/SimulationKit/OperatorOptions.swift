@@ -24,6 +24,8 @@ package struct OperatorOptions: Hashable, Sendable {
     package var damagesMany = false
     /// Whether that fault also damages the record of one key.
     package var damagesRecords = false
+    /// Members report their index, which a long history fills, and need no defragmentation.
+    package var reclaimsSpace = false
     /// Whether each learner's database is as large as the default quota.
     package var hasLargeLearners = false
     /// Whether the fault `memberStop` makes a member receive a slow snapshot instead.
@@ -62,6 +64,7 @@ extension OperatorOptions: CustomStringConvertible {
         if asksForConsent { parts.append("quorumLoss.policy Manual") }
         if usesDefaultTLS { parts.append("the default TLS mode") }
         if damagesMany { parts.append("damage to many WALs") }
+        if reclaimsSpace { parts.append("space comes back by itself") }
         if damagesRecords { parts.append("damaged records") }
         if hasLargeLearners { parts.append("learners that fill the quota") }
         if receivesSlowly { parts.append("slow snapshots") }

@@ -87,6 +87,7 @@ extension Options {
             Field("guests", \.operators.guests, in: 0...7),
             Field("asksForConsent", \.operators.asksForConsent),
             Field("usesDefaultTLS", \.operators.usesDefaultTLS),
+            Field("reclaimsSpace", \.operators.reclaimsSpace),
             Field("damagesRecords", \.operators.damagesRecords),
             Field("damagesMany", \.operators.damagesMany),
             Field("hasLargeLearners", \.operators.hasLargeLearners),

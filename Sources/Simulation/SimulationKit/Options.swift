@@ -132,12 +132,15 @@ extension Options {
         world.laggardPercent = generator.pick([0, 0, 0, 100])
         world.transferTime = generator.pick([0, 0, 500, 3_000])
         world.prefetchTime = generator.pick([0, 0, 2, 30])
+        world.reclaimsPerCommit = generator.pick([0, 0, 500, 10_000])
+        world.indexBytes = generator.pick([.max, .max, .max, .max, 8 << 10])
     }
 
     private mutating func drawOperators(_ seed: Seed) {
         var generator = seed.generator(for: 6)
         duration = 1_000 * generator.within(120...1_800)
         operators = OperatorOptions.swarm(&generator)
+        operators.reclaimsSpace = seed.value.isMultiple(of: 2)
         faults = FaultRates()
         for fault in Fault.ofOperators {
             // The aftermath of these faults blocks other faults.
@@ -288,6 +291,7 @@ extension WorldOptions {
             "watch buffer of \(watchBytes) bytes, watch catch-up in batches of \(watchRows) rows",
             "watch progress every \(watchReport)ms",
             "lease checkpoints " + (checkpointSeconds.map { "every \($0)s" } ?? "off"),
+            "\(reclaimsPerCommit) bytes reclaimed per commit, index of at most \(indexBytes) bytes",
             "pre-vote \(preVote)",
             "strict reconfig check \(strictReconfigCheck)",
         ]

@@ -25,6 +25,10 @@ package struct WorldOptions: Sendable {
     package var entriesPerTurn = 1_000
     package var pendingBytes = 64 << 20
     package var quotaBytes: Int64 = -1
+    /// The size of the index from which a member refuses puts.
+    package var indexBytes = Int.max
+    /// The bytes of compacted rows that each backend commit gives back; 0 for none.
+    package var reclaimsPerCommit = 0
     package var preVote = true
     package var strictReconfigCheck = true
     package var requestTimeoutTicks = 30

@@ -1,5 +1,3 @@
-import HeapModule
-
 /// A compaction in progress. It removes revisions from the index in key order, and then deletes
 /// their rows in revision order. Rows are stored in that order, so each page is rewritten about
 /// once, and a crash never leaves a put without its later tombstone.
@@ -14,8 +12,7 @@ struct Compaction {
     let scheduledIn: UInt64
     /// The key to resume from; nil once the index is done.
     var next: [UInt8]? = []
-    /// Rows that have left the index and are not deleted yet.
-    var obsolete = Heap<RecordKey>()
+    var obsolete = ObsoleteRows()
 }
 
 package enum CompactionProgress: Hashable, Sendable {
@@ -37,28 +34,28 @@ extension Keyspace {
     /// Runs one bounded step of the scheduled compaction. The owner calls it when idle.
     package func compactStep() -> CompactionProgress {
         guard let scheduledIn = compaction?.scheduledIn else { return .idle }
-        // Taking the value avoids a copy of the heap.
+        // Taking the value avoids a copy of the rows.
         guard hashesDue.isEmpty, pending.committedNumber >= scheduledIn,
             pending.open.deletions.count < Keyspace.mostOpenDeletions, var work = compaction.take()
         else { return .waiting }
         counters.compactionSlices += 1
         if let start = work.next {
-            let slice = index.compact(at: work.revision, from: start, limit: compactionBatchLimit)
-            for row in slice.dead { work.obsolete.insert(row) }
-            work.next = slice.next
+            work.next = index.compact(
+                at: work.revision,
+                from: start,
+                limit: compactionBatchLimit,
+                into: &work.obsolete
+            )
         }
         if work.next == nil {
-            var rows: [RecordKey] = []
-            while rows.count < compactionBatchLimit, let row = work.obsolete.popMin() {
-                rows.append(row)
-            }
+            let rows = work.obsolete.takeFirst(compactionBatchLimit)
             if let newest = rows.last?.revision, newest.main > work.revision {
                 fatalError("compaction at \(work.revision) would delete revision \(newest)")
             }
             pending.delete(rows)
             counters.compactedRevisions += rows.count
         }
-        guard work.next == nil, work.obsolete.isEmpty else {
+        guard work.next == nil, work.obsolete.count == 0 else {
             compaction = work
             return .working
         }

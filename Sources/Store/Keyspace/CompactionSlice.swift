@@ -3,16 +3,16 @@ struct CompactionSlice {
     let revision: Int64
     let start: [UInt8]
     var budget: Int
-    private(set) var dead: [RecordKey] = []
+    var size: IndexSize
     /// The key at which the next slice resumes; nil if this slice reached the end.
     private(set) var next: [UInt8]?
 
-    mutating func run(_ page: IndexPage, isFirst: Bool) {
+    mutating func run(_ page: IndexPage, isFirst: Bool, _ dead: inout ObsoleteRows) {
         guard page.isLeaf else {
             let first = isFirst ? page.child(of: start.span) : 0
             var position = first
             while position < page.children.count, next == nil {
-                run(page.children[position], isFirst: isFirst && position == first)
+                run(page.children[position], isFirst: isFirst && position == first, &dead)
                 position += 1
             }
             page.tidy(first..<position)
@@ -25,28 +25,23 @@ struct CompactionSlice {
                 next = Array(page.keys[position])
                 break
             }
-            if compact(&page.histories[position]) { obsolete.append(position) }
-            if next != nil {
-                next = Array(page.keys[position])
-                break
-            }
+            if compact(&page.histories[position], &dead) { obsolete.append(position) }
         }
         for position in obsolete.reversed() {
+            size.keys -= 1
+            size.keyBytes -= page.keys[position].count
             page.keys.remove(at: position)
             page.histories.remove(at: position)
         }
     }
 
-    /// Forgets revisions of one key, the oldest first. True when none is left.
-    private mutating func compact(_ history: inout KeyHistory) -> Bool {
+    /// Forgets the obsolete revisions of one key. True when none is left.
+    private mutating func compact(_ history: inout KeyHistory, _ dead: inout ObsoleteRows) -> Bool {
         budget -= 1
-        let all = history.deadCount(at: revision)
-        let now = min(all, max(budget, 1))
-        for position in 0..<now { dead.append(history[position]) }
-        budget -= now
-        if now < all { next = [] }
-        guard now < history.count else { return true }
-        if now > 0 { history.removeFirst(now) }
-        return false
+        let (number, count) = (history.deadCount(at: revision), history.count)
+        guard number > 0 else { return false }
+        budget -= history.removeFirst(number, to: &dead)
+        size.olderRevisions -= min(number, count - 1)
+        return number == count
     }
 }

@@ -239,6 +239,13 @@ extension EtcdError {
         "the request was applied, but its response is too large for this member's memory"
     )
 
+    /// More keys or revisions would get the member killed at its memory limit.
+    package static let indexFull = EtcdError(
+        Code.resourceExhausted,
+        "the index of keys and revisions fills this member's memory; compact the history, delete "
+            + "keys, or give the member more memory"
+    )
+
     /// A log command that this version does not support. It changes nothing.
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")

@@ -22,13 +22,12 @@ struct IndexLoadBuffer {
     /// The length of the prefix shared by all keys.
     private var prefixCount = 0
 
-    /// The buffer is flushed to the index at this many rows, or `mostBytes` of keys.
-    private static let mostRows = 1 << 18
-    private static let mostBytes = 1 << 25
+    /// The buffer takes a small part of what the index does, so that a member starts in the memory
+    /// that it ran in.
+    private var mostBytes = IndexLoadBuffer.leastBytes
+    private static let leastBytes = 1 << 20
 
-    var isFull: Bool {
-        rows.count >= IndexLoadBuffer.mostRows || keys.count >= IndexLoadBuffer.mostBytes
-    }
+    var isFull: Bool { keys.count + rows.count * MemoryLayout<Row>.stride >= mostBytes }
 
     /// Rows must be added in revision order.
     mutating func add(_ key: Span<UInt8>, _ row: RecordKey, _ fields: RecordFields) {
@@ -59,6 +58,7 @@ struct IndexLoadBuffer {
     /// Inserts all rows into the index and empties the buffer.
     mutating func move(to index: inout KeyIndex) {
         copy(to: &index)
+        mostBytes = min(max(index.size.bytes / 12, Self.leastBytes), 32 << 20)
         keys.removeAll(keepingCapacity: true)
         rows.removeAll(keepingCapacity: true)
     }

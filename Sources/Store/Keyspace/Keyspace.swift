@@ -26,6 +26,8 @@ package final class Keyspace {
     /// The most bytes of records that one response may hold before they are encoded. It differs
     /// between members, so it never changes what an entry does.
     package var mostHeldBytes = Int.max
+    /// Lowers that for a write, which cannot wait until other responses are sent.
+    package var roomForResponse: () -> Int = { .max }
     /// Whether the owner makes a checksum at each compaction; see `compactionToHash`.
     package var hashesCompactions = false
     var hashesDue: [(revision: Int64, before: Int64)] = []
@@ -147,11 +149,12 @@ package final class Keyspace {
     package var pendingOperations: Int { pending.open.operationCount }
 
     /// Closes the open batch, adding the index and term of the last entry. The batch stays readable
-    /// here until it is reported `committed`. Returns nil if nothing has changed since the last
-    /// batch, or while an entry is unfinished.
+    /// here until it is reported `committed`. Returns nil while an entry is unfinished, or if
+    /// nothing has changed since the last batch and the backend needs none for its upkeep.
     package func sealBatch() -> WriteBatch? {
-        guard unfinished == nil else { return nil }
-        guard pendingOperations > 0 || consistentIndex != sealedIndex else { return nil }
+        guard unfinished == nil,
+            pendingOperations > 0 || consistentIndex != sealedIndex || backend.upkeep != .idle
+        else { return nil }
         if consistentIndex != sealedIndex {
             write(.meta, MetaKey.consistentIndex, [UInt8](bigEndian: consistentIndex))
             write(.meta, MetaKey.term, [UInt8](bigEndian: term))

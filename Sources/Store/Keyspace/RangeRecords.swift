@@ -42,6 +42,9 @@ package struct RangeRecords: Sendable {
     /// An upper bound on the records in the response, before any is read.
     package var expectedRecords: Int { min(unreadRecords, limit) }
 
+    /// About the memory that a sort by value will take besides the response.
+    package var expectedHeldBytes: Int { min(selection?.expectedHeldBytes ?? 0, mostHeldBytes) }
+
     /// About how many records are still to be read.
     package var unreadRecords: Int { unread.count + (selection?.count ?? 0) }
 

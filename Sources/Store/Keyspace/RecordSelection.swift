@@ -29,6 +29,9 @@ struct RecordSelection: Sendable {
     /// The size of the values that were copied to sort by them.
     private(set) var heldBytes = 0
 
+    /// What `heldBytes` will reach, judging by the values so far.
+    var expectedHeldBytes: Int { heldBytes / max(1, byValue.count) * min(count, limit) }
+
     init(_ request: RangeRequest) {
         filter = RevisionFilter(request)
         // An unknown sort order leaves the records in key order.

@@ -1,157 +1,120 @@
 internal import CLMDB
-internal import CWriteback
+internal import DiskIO
 internal import Glibc
 internal import Keyspace
-internal import Storage
-internal import Synchronization
 
-/// Defragments an LMDB store by replacing `rows.mdb` with a compacted copy, `rows.mdb.compact`.
+/// Shrinks `rows.mdb` by replacing it with `rows.mdb.compact`, into which the rows are appended
+/// again so that they fill their pages. It runs in steps between commits, which only add rows at
+/// the end of table `key` and delete others.
 ///
-/// The copy is synced, renamed over the original, and the directory is synced. Nothing is committed
-/// in between, so `rows.mdb` is complete after any crash. LMDB's lock file is valid for only one
-/// data file and is removed before the rename: the next open creates a new one, and readers of the
-/// old file keep theirs.
-struct CompactCopy {
-    private let directory: String
-    private let original: String
-    private let copy: String
+/// The last step copies the other tables and syncs. The copy is then renamed over the original, so
+/// `rows.mdb` is complete after any crash. LMDB's lock file is valid for only one data file and is
+/// removed before the rename: the next open creates a new one, and readers of the old file keep
+/// theirs.
+final class CompactCopy {
+    private let folder: StoreFolder
+    private let target: LMDBEnvironment
+    /// The first row of table `key` that is not copied yet.
+    private var next: [UInt8] = []
+    /// Copied rows that the original has lost since the last step.
+    private var deleted: [RecordKey] = []
+    private var totals = Manifest().totals
 
-    /// The copy is at most two such steps ahead of the disk.
-    private static let syncBytes = 8 << 20
-    private static let pieceBytes = 1 << 20
-    /// `F_SETPIPE_SZ`, which Swift does not import.
-    private static let setPipeSize: Int32 = 1031
-
-    private struct SyncFailure: Error {
-        let code: Int32
+    init(of folder: StoreFolder, mapSize: Int) throws(BackendError) {
+        try Self.discard(in: folder)
+        self.folder = folder
+        target = try LMDBEnvironment(creating: folder.compactRows, in: folder, mapSize: mapSize)
     }
 
-    init(of folder: StoreFolder) {
-        directory = folder.path
-        original = folder.rows
-        copy = folder.rows + ".compact"
+    static func discard(in folder: StoreFolder) throws(BackendError) {
+        try remove(folder.compactRows, "remove an unfinished copy")
     }
 
-    func discard() throws(BackendError) {
-        let failed = unsafe unlink(copy) != 0 && errno != ENOENT
-        if failed { throw LMDBEnvironment.error(errno, "remove an unfinished copy", copy) }
-    }
-
-    func write(_ environment: LMDBEnvironment) throws(BackendError) {
-        try discard()
-        let flags = O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC
-        let descriptor = unsafe open(copy, flags, 0o600)
-        guard descriptor >= 0 else {
-            throw LMDBEnvironment.error(errno, "create a defragmented copy", copy)
-        }
-        var code = Self.copy(environment, to: descriptor)
-        if code == 0, fsync(descriptor) != 0 { code = errno }
-        if Glibc.close(descriptor) != 0, code == 0 { code = errno }
-        if code != 0 {
-            try discard()
-            throw LMDBEnvironment.error(code, "write a defragmented copy", copy)
+    private static func remove(_ path: String, _ operation: String) throws(BackendError) {
+        if unsafe unlink(path) != 0, errno != ENOENT {
+            throw LMDBEnvironment.error(errno, operation, path)
         }
     }
 
-    /// LMDB writes faster than a disk, and a backlog of gigabytes would delay the log's syncs. So
-    /// the copy passes through a pipe, whose reader waits for the disk. Returns an errno or 0.
-    private static func copy(_ environment: LMDBEnvironment, to file: Int32) -> Int32 {
-        var ends: [Int32] = [0, 0]
-        guard unsafe pipe(&ends) == 0 else { return errno }
-        // Neither setting changes the result. A larger pipe saves switches between the threads.
-        for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-        _ = fcntl(ends[1], setPipeSize, Int32(pieceBytes))
-        let (reader, writer) = (ends[0], ends[1])
-        let failure = Mutex<Int32>(0)
-        let thread = SystemThread(name: "defragment") {
-            let code = drain(reader, into: file)
-            _ = Glibc.close(reader)
-            failure.withLock { $0 = code }
-        }
-        let code = unsafe mdb_env_copyfd2(environment.pointer, writer, UInt32(MDB_CP_COMPACT))
-        _ = Glibc.close(writer)
-        thread.join()
-        let drained = failure.withLock { $0 }
-        return drained != 0 ? drained : code
+    func noteDeletions(_ keys: [RecordKey]) {
+        guard let first = RecordKey(next.span) else { return }
+        deleted += keys.lazy.filter { $0 < first }
     }
 
-    /// Each sync runs while the next step is copied.
-    private static func drain(_ pipe: Int32, into file: Int32) -> Int32 {
-        var piece = [UInt8](repeating: 0, count: pieceBytes)
-        let syncs = BackgroundWork<SyncFailure>(named: "defragment")
-        var failure: Int32 = 0
-        var unsynced = 0
-        while case let count = fill(&piece, from: pipe), count != 0 {
-            guard count > 0 else { return errno }
-            // Read on after an error: on a broken pipe, LMDB may wait for ever for a SIGPIPE.
-            guard failure == 0 else { continue }
-            failure = write(piece[..<count], to: file)
-            // Only a hint: the next sync reports errors.
-            _ = cwriteback_start(file)
-            unsynced += count
-            guard failure == 0, unsynced >= syncBytes else { continue }
-            unsynced = 0
-            failure = errorNumber { () throws(SyncFailure) in
-                try syncs.start {
-                    fdatasync(file) == 0 ? .success(()) : .failure(SyncFailure(code: errno))
-                }
+    /// Copies about `budget` bytes. Returns true once the copy equals the last commit.
+    func step(from source: LMDBEnvironment, budget: Int) throws(BackendError) -> Bool {
+        let reading = try unsafe source.begin(MDB_RDONLY, "begin copying")
+        defer { unsafe mdb_txn_abort(reading) }
+        let writing = try unsafe target.begin(0, "begin a defragmented copy")
+        let isComplete: Bool
+        do throws(BackendError) {
+            try unsafe repeatDeletions(in: writing)
+            let rest = try unsafe copy(.key, from: next, source, reading, writing, budget: budget)
+            (next, isComplete) = (rest ?? [], rest == nil)
+            for table in Table.allCases where isComplete && table != .key {
+                _ = try unsafe copy(table, from: [], source, reading, writing, budget: .max)
             }
-        }
-        // The kernel reports a failed write only once, so a later sync would succeed.
-        let synced = errorNumber { () throws(SyncFailure) in try syncs.wait() }
-        return failure != 0 ? failure : synced
-    }
-
-    private static func errorNumber(of body: () throws(SyncFailure) -> Void) -> Int32 {
-        do {
-            try body()
-            return 0
+            if isComplete, try unsafe source.manifest(in: reading).totals != totals {
+                throw folder.damage("the rows are not those that were written")
+            }
         } catch {
-            return error.code
+            unsafe mdb_txn_abort(writing)
+            throw error
         }
+        try unsafe LMDBEnvironment.check(mdb_txn_commit(writing), "write a copy", folder.path)
+        // A backlog of gigabytes would delay the syncs of the WAL.
+        try unsafe LMDBEnvironment.check(mdb_env_sync(target.pointer, 1), "sync", folder.path)
+        return isComplete
     }
 
-    /// Returns the bytes read, which are fewer only at the end, or -1 with `errno` set.
-    private static func fill(_ piece: inout [UInt8], from pipe: Int32) -> Int {
-        var filled = 0
-        while filled < piece.count {
-            let count = unsafe piece.withUnsafeMutableBytes {
-                unsafe read(pipe, $0.baseAddress?.advanced(by: filled), $0.count - filled)
+    private func repeatDeletions(in writing: OpaquePointer) throws(BackendError) {
+        var cursor = try unsafe Cursor(.key, in: writing, of: target)
+        defer { cursor.close() }
+        for key in exchange(&deleted, with: []).map(\.bytes) {
+            guard try cursor.find(key.span) else { throw folder.damage("a row is missing") }
+            try cursor.withRow { key, row throws(BackendError) in
+                totals[Table.key.rawValue].remove(row, key: key)
             }
-            if count == 0 { break }
-            if count < 0, errno != EINTR { return -1 }
-            filled += max(count, 0)
+            try cursor.delete()
         }
-        return filled
     }
 
-    private static func write(_ bytes: ArraySlice<UInt8>, to file: Int32) -> Int32 {
-        var rest = bytes
-        while !rest.isEmpty {
-            let count = unsafe rest.withUnsafeBytes {
-                unsafe Glibc.write(file, $0.baseAddress, $0.count)
+    /// - Returns: The row to go on with; nil at the end of the table.
+    private func copy(
+        _ table: Table,
+        from start: [UInt8],
+        _ source: LMDBEnvironment,
+        _ reading: OpaquePointer,
+        _ writing: OpaquePointer,
+        budget: Int
+    ) throws(BackendError) -> [UInt8]? {
+        var rows = try unsafe Cursor(table, in: reading, of: source)
+        defer { rows.close() }
+        let end = try unsafe Cursor(table, in: writing, of: target)
+        defer { end.close() }
+        let check = RowCheck(folder, [:])
+        var (left, ahead) = (budget, ScanAhead(source.cache))
+        var hasRow = try rows.seek(start.span)
+        while hasRow, left > 0 {
+            unsafe ahead.pass(row: rows.memory)
+            try rows.withRow { key, row throws(BackendError) in
+                try check.verify(row, key: key, in: table)
+                try end.put(key, row, flags: MDB_APPEND)
+                if table != .manifest { totals[table.rawValue].add(row, key: key) }
+                left -= key.count + row.count
             }
-            if count < 0, errno != EINTR { return errno }
-            rest = rest.dropFirst(max(count, 0))
+            hasRow = try rows.next()
         }
-        return 0
+        guard hasRow else { return nil }
+        return try rows.withRow { key, _ throws(BackendError) in [UInt8](copying: key) }
     }
 
-    func adopt() throws(BackendError) {
-        let lock = original + "-lock"
-        if unsafe unlink(lock) != 0, errno != ENOENT {
-            throw LMDBEnvironment.error(errno, "remove the lock file", lock)
+    /// Gives a complete copy the original's name.
+    static func adopt(in folder: StoreFolder) throws(BackendError) {
+        try remove(folder.rows + "-lock", "remove the lock file")
+        try folder.onDisk { () throws(DiskError) in
+            try folder.disk.rename(folder.compactRows, to: folder.rows)
+            try folder.disk.syncDirectory(folder.path)
         }
-        guard unsafe rename(copy, original) == 0 else {
-            throw LMDBEnvironment.error(errno, "rename the defragmented copy", copy)
-        }
-        let descriptor = unsafe open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else {
-            throw LMDBEnvironment.error(errno, "open the directory", directory)
-        }
-        let failed = fsync(descriptor) != 0
-        let code = errno
-        _ = Glibc.close(descriptor)
-        if failed { throw LMDBEnvironment.error(code, "sync the directory", directory) }
     }
 }

@@ -52,7 +52,7 @@ private struct DamagedRows {
             return found.flatMap { table == .key ? Self.identify($0.row, key: $0.key) : nil }
                 ?? .lost
         }
-        totals[table.rawValue]?.add(Row.checksum(of: row.span))
+        totals[table.rawValue]?.add(row.span, key: key.span)
         guard table == .key else { return .intact(key: key, value: Array(row[Row.valueStart...])) }
         let outline = Array(row[Row.outlineStart(in: row.span)...])
         guard let place = Row.place(in: row.span) else { return .intact(key: key, value: outline) }

@@ -5,25 +5,23 @@ internal import Storage
 internal import Synchronization
 
 /// A backend on LMDB and value files, in which every row and value has a checksum. `StoreFolder`
-/// lists the files, and `Writer` has the order of writes.
+/// lists the files, `Writer` has the order of writes, and `Upkeep` frees unused space.
 ///
 /// Every commit is synced (but see `suspendSyncs`), the map has a fixed size, and one view serves
-/// all reads until it is renewed. `commit`, `append`, `writeCompactCopy` and `putBackDeletedFiles`
-/// run on the backend thread. All other members of this class belong to the keyspace's owner.
+/// all reads until it is renewed. `commit`, `append` and `putBackDeletedFiles` run on the backend
+/// thread. All other members of this class belong to the keyspace's owner.
 @safe
 package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does its own locking
     private let folder: StoreFolder
-    private let mapSize: Int
     private let database: Database
     /// Nil once closed.
-    private var open: (environment: LMDBEnvironment, writer: Writer)?
+    private var writer: Writer?
     private var reader: LMDBView
-    /// Whether a compact copy exists and holds every commit.
-    private let hasCurrentCopy = Mutex<Bool>(false)
+    private let work: Upkeep
+    private let directory: HeldDirectory
     private let appending = BackgroundWork<BackendError>(named: "load")
     private var valueBytes: Int64 = 0
     package private(set) var sizeInUse: Int64 = 0
-    package private(set) var sizeReclaimable: Int64 = 0
 
     /// The longest key that LMDB takes, in bytes.
     package static let maximalKeySize = 511
@@ -51,17 +49,18 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
             willConvert()
             try Conversion(folder: folder, mapSize: mapSize).convert()
         case .current:
-            try CompactCopy(of: folder).discard()
+            try CompactCopy.discard(in: folder)
             if checksPages { try LMDBCheck.run(on: folder.rows) }
         }
         let environment = try LMDBEnvironment(folder, mapSize: mapSize)
         let manifest = try environment.lastManifest()
         self.folder = folder
-        self.mapSize = mapSize
+        self.directory = try HeldDirectory(directory)
+        work = Upkeep(folder, mapSize: mapSize)
         database = try Database(folder, manifest, onDamage: onDamage)
         reader = try LMDBView(of: database, environment)
-        open = (environment, try Writer(database, environment, manifest))
-        try measure(environment)
+        writer = try Writer(database, environment, manifest)
+        try measure()
         try folder.writeBarrier()
         try verifyIfSuspect()
     }
@@ -80,25 +79,29 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
 
     /// The files stay open for as long as there are views of them.
     package func close() {
-        guard open != nil else { return }
+        guard writer != nil else { return }
         appending.join()
+        work.cancel()
         reader.close()
         database.files.withLock { $0 = [:] }
-        open = nil
+        writer = nil
     }
 
     // MARK: Writing
 
     package func commit(_ batch: WriteBatch) throws(BackendError) {
-        let writer = try checkOpen("commit").writer
-        hasCurrentCopy.withLock { $0 = false }
+        let writer = try checkOpen("commit")
         try appending.wait()
-        try writer.write(batch)
+        writer.releaseRetiredFiles()
+        do throws(BackendError) {
+            try work.commit(batch, with: writer)
+        } catch {
+            throw database.noting(error)
+        }
     }
 
     package func append(_ records: PackedRecords) throws(BackendError) {
-        let writer = try checkOpen("commit").writer
-        hasCurrentCopy.withLock { $0 = false }
+        let writer = try checkOpen("commit")
         try appending.start {
             Result { () throws(BackendError) in
                 try writer.write { transaction throws(BackendError) in
@@ -111,18 +114,28 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     /// Stops syncing commits, for a store that is discarded after a crash: a power loss before
     /// `resumeSyncs` may corrupt it.
     package func suspendSyncs() throws(BackendError) {
-        try checkOpen("suspend syncs").writer.suspendSyncs()
+        try checkOpen("suspend syncs").suspendSyncs()
     }
 
     /// Makes all commits so far durable, and syncs each later one.
     package func resumeSyncs() throws(BackendError) {
-        let writer = try checkOpen("resume syncs").writer
+        let writer = try checkOpen("resume syncs")
         try appending.wait()
         try writer.resumeSyncs()
     }
 
     package func putBackDeletedFiles() throws(BackendError) -> [String] {
-        try checkOpen("look for deleted files").writer.putBackDeletedFiles()
+        let writer = try checkOpen("look for deleted files")
+        if writer.environment.isInPlace { return try writer.putBackValueFiles() }
+        // Somebody has put a copy in place of `rows.mdb`. It looks intact, but gets no commits.
+        guard directory.isInPlace,
+            try folder.onDisk({ () throws(DiskError) in try folder.disk.status(folder.rows) })
+                != nil
+        else { return [] }
+        let names = try writer.putBackValueFiles()
+        try folder.writeBarrier()
+        try work.copyRowsAtOnce(writer)
+        return names + ["rows.mdb"]
     }
 
     // MARK: Reading
@@ -159,73 +172,52 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
         try reader.scanOutlines(body)
     }
 
-    package var isCold: Bool { open?.environment.cache.isCold ?? false }
+    package var isCold: Bool { reader.environment?.cache.isCold ?? false }
 
-    package func openView() throws(BackendError) -> any BackendView {
-        try LMDBView(of: database, checkOpen("open a view").environment)
+    package func openView() throws(BackendError) -> any BackendView { try newView() }
+
+    private func newView() throws(BackendError) -> LMDBView {
+        let writer = try checkOpen("open a view")
+        return try LMDBView(of: database, writer.environment)
     }
 
     package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 {
         guard let view = view as? LMDBView else { return 0 }
-        let environment = try checkOpen("count freed pages").environment
+        let environment = try reader.checkOpen()
+        // One of the two reads a file that a compact copy has replaced.
+        guard view.file == reader.file else { return view.file < reader.file ? .max : 0 }
         return try unsafe environment.bytesFreed(reader.transaction, after: view.commit)
     }
 
     package func renewReader() throws(BackendError) {
-        let environment = try checkOpen("renew reader").environment
+        _ = try checkOpen("renew reader")
         reader.close()
-        reader = try LMDBView(of: database, environment)
+        reader = try newView()
         do throws(BackendError) {
-            try measure(environment)
+            try measure()
         } catch {
             throw database.noting(error)
         }
     }
 
-    // MARK: Sizes
+    // MARK: Space
 
-    /// The size of all files. That of LMDB shrinks only when it is defragmented.
-    package var sizeOnDisk: Int64 { open.map { $0.environment.fileSize + valueBytes } ?? 0 }
+    package var sizeOnDisk: Int64 { reader.environment.map { $0.fileSize + valueBytes } ?? 0 }
 
-    private func measure(_ environment: LMDBEnvironment) throws(BackendError) {
-        let manifest = try unsafe environment.manifest(in: reader.transaction)
-        let live = Int64(manifest.liveValueBytes)
+    private func measure() throws(BackendError) {
+        let manifest = try unsafe reader.checkOpen().manifest(in: reader.transaction)
         valueBytes = Int64(manifest.valueBytes)
-        sizeInUse = try unsafe environment.bytesInUse(reader.transaction) + live
-        sizeReclaimable = valueBytes - live
+        sizeInUse = Int64(manifest.rowBytes + manifest.liveValueBytes)
     }
 
-    // MARK: Defragmentation
+    package var upkeep: UpkeepState { work.shared.withLock { $0.state } }
 
-    package func writeCompactCopy() throws(BackendError) {
-        hasCurrentCopy.withLock { $0 = false }
-        let (environment, writer) = try checkOpen("defragment")
-        try environment.withReadAhead { () throws(BackendError) in
-            try writer.reclaimAll()
-            try CompactCopy(of: folder).write(environment)
-        }
-        hasCurrentCopy.withLock { $0 = true }
-    }
+    package func beginDefragmentation() { work.shared.withLock { $0 = (.defragmenting, nil) } }
 
-    package func adoptCompactCopy() throws(BackendError) {
-        let writer = try checkOpen("defragment").writer
-        guard hasCurrentCopy.withLock({ $0 }) else {
-            fatalError(
-                "the defragmented copy in \(folder.path) is unfinished or lacks a later commit"
-            )
-        }
-        hasCurrentCopy.withLock { $0 = false }
-        try CompactCopy(of: folder).adopt()
-        let fresh = try LMDBEnvironment(folder, mapSize: mapSize)
-        writer.environment = fresh
-        open = (fresh, writer)
-        try renewReader()
-    }
+    package func takeUpkeepFailure() -> BackendError? { work.shared.withLock { $0.failure.take() } }
 
-    private func checkOpen(
-        _ operation: String
-    ) throws(BackendError) -> (environment: LMDBEnvironment, writer: Writer) {
-        if let open { return open }
+    private func checkOpen(_ operation: String) throws(BackendError) -> Writer {
+        if let writer { return writer }
         throw BackendError(
             kind: .closed,
             operation: operation,

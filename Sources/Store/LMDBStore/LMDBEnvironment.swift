@@ -2,6 +2,7 @@ internal import CLMDB
 internal import DiskIO
 internal import Glibc
 internal import Keyspace
+internal import Synchronization
 
 /// An open LMDB environment, shared by a backend and its views and closed with the last of them.
 @safe
@@ -13,6 +14,9 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
     /// By `Table.rawValue`; nil for a table that the old format lacks.
     private let handles: [MDB_dbi?]
     let cache = PageCache()
+    /// Higher for one that was opened later.
+    let number = LMDBEnvironment.count.add(1, ordering: .relaxed).newValue
+    private static let count = Atomic(0)
 
     var path: String { folder.path }
 
@@ -145,29 +149,6 @@ final class LMDBEnvironment: @unchecked Sendable {  // LMDB does its own locking
             pages += statistics.ms_overflow_pages
         }
         return Int64(pages) * Int64(statistics.ms_psize)
-    }
-
-    /// Lets the kernel read ahead while `body` runs, for a scan inside LMDB.
-    func withReadAhead(_ body: () throws(BackendError) -> Void) throws(BackendError) {
-        let transaction = try unsafe begin(MDB_RDONLY, "find the memory map")
-        defer { unsafe mdb_txn_abort(transaction) }
-        var (info, statistics, table) = unsafe (MDB_envinfo(), MDB_stat(), MDB_val())
-        try unsafe Self.check(mdb_env_info(pointer, &info), "find the memory map", path)
-        try unsafe Self.check(mdb_env_stat(pointer, &statistics), "find the memory map", path)
-        // LMDB does not tell where the map is. Table 1 lists the others, and any page begins with
-        // its number.
-        let code = unsafe Array(Bucket.key.rawValue.utf8).withUnsafeBytes { name in
-            var key = unsafe Self.value(name)
-            return unsafe mdb_get(transaction, 1, &key, &table)
-        }
-        try Self.check(code, "find the memory map", path)
-        let pageSize = Int(statistics.ms_psize)
-        let offset = unsafe Int(bitPattern: table.mv_data) % pageSize
-        let page = unsafe table.mv_data - offset
-        let start = unsafe Int(bitPattern: page) - page.load(as: Int.self) * pageSize
-        unsafe PageCache.advise(MADV_NORMAL, start, info.me_mapsize)
-        defer { unsafe PageCache.advise(MADV_RANDOM, start, info.me_mapsize) }
-        try body()
     }
 
     /// The size of the pages that were freed after a commit, and are not reused yet. LMDB lists

@@ -9,7 +9,7 @@ internal import Synchronization
 final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a time
     private let database: Database
     /// Nil once closed, so that the thread that closes the last view also closes the files.
-    private var environment: LMDBEnvironment?
+    private(set) var environment: LMDBEnvironment?
     let transaction: OpaquePointer
     private var check: RowCheck
     /// Opened by the first read of a single record.
@@ -18,12 +18,17 @@ final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a tim
     private var paused: (table: Table, next: [UInt8], total: Manifest.Total)?
     /// The ID of the last transaction that it sees.
     let commit: Int
+    /// See `LMDBEnvironment.number`.
+    let file: Int
 
-    init(of database: Database, _ environment: LMDBEnvironment) throws(BackendError) {
+    /// - Parameter current: Evaluated under the lock of the files, so that they belong to it.
+    init(of database: Database, _ current: @autoclosure () -> LMDBEnvironment) throws(BackendError)
+    {
         var begun: OpaquePointer?
-        let files = try database.files.withLock { files throws(BackendError) in
+        let (files, environment) = try database.files.withLock { files throws(BackendError) in
+            let environment = current()
             unsafe begun = try environment.begin(MDB_RDONLY, "begin reading")
-            return files
+            return (files, environment)
         }
         guard let begun = unsafe begun else { fatalError("no transaction has begun") }
         self.database = database
@@ -31,6 +36,7 @@ final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a tim
         unsafe transaction = begun
         check = RowCheck(database.folder, files)
         commit = unsafe mdb_txn_id(begun)
+        file = environment.number
     }
 
     /// Opens a database read-only, even while another process writes to it.
@@ -48,6 +54,7 @@ final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a tim
         unsafe transaction = begun
         check = RowCheck(folder, database.files.withLock { $0 })
         commit = unsafe mdb_txn_id(begun)
+        file = environment.number
     }
 
     deinit { close() }
@@ -60,7 +67,7 @@ final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a tim
         check = RowCheck(database.folder, [:])
     }
 
-    private func checkOpen() throws(BackendError) -> LMDBEnvironment {
+    func checkOpen() throws(BackendError) -> LMDBEnvironment {
         if let environment { return environment }
         let (path, detail) = (database.folder.path, "the view is closed")
         throw BackendError(kind: .closed, operation: "read", path: path, detail: detail)
@@ -147,7 +154,7 @@ final class LMDBView: BackendView, @unchecked Sendable {  // one thread at a tim
                     isTaken = body(key, row.extracting(Row.outlineStart(in: row)...))
                 }
                 if isTaken {
-                    total?.add(Row.checksum(of: row))
+                    total?.add(row, key: key)
                 } else if let total {
                     paused = (table, [UInt8](copying: key), total)
                 }

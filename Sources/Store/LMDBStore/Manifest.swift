@@ -4,21 +4,28 @@ internal import Storage
 /// What a database consists of. It is one row, which every commit rewrites.
 ///
 /// Its little-endian numbers are the format (4 bytes), the next file's number (4), each table's
-/// `Total` (8, 8), and then each value file's number (4), length (4) and live bytes (4).
+/// `Total` (8, 8, 8), and then each value file's number (4), length (4) and live bytes (4).
 struct Manifest {
     /// Shows that a row is missing, or is an earlier version of itself.
     struct Total: Equatable {
         private(set) var rows: UInt64 = 0
         private(set) var sumOfChecksums: UInt64 = 0
+        /// What the rows take of their pages.
+        private(set) var bytes: UInt64 = 0
 
-        mutating func add(_ checksum: UInt32) {
+        /// LMDB's header of a row, and the page's pointer to it.
+        private static let overhead = 10
+
+        mutating func add(_ row: Span<UInt8>, key: Span<UInt8>) {
             rows &+= 1
-            sumOfChecksums &+= UInt64(checksum)
+            sumOfChecksums &+= UInt64(Row.checksum(of: row))
+            bytes &+= UInt64(key.count + row.count + Self.overhead)
         }
 
-        mutating func remove(_ checksum: UInt32) {
+        mutating func remove(_ row: Span<UInt8>, key: Span<UInt8>) {
             rows &-= 1
-            sumOfChecksums &-= UInt64(checksum)
+            sumOfChecksums &-= UInt64(Row.checksum(of: row))
+            bytes &-= UInt64(key.count + row.count + Self.overhead)
         }
     }
 
@@ -37,6 +44,7 @@ struct Manifest {
     var nextFile: UInt32 = 1
     var files: [UInt32: FileUse] = [:]
 
+    var rowBytes: Int { totals.reduce(0) { $0 + Int($1.bytes) } }
     var valueBytes: Int { files.values.reduce(0) { $0 + $1.length } }
     var liveValueBytes: Int { files.values.reduce(0) { $0 + $1.live } }
 
@@ -50,13 +58,14 @@ struct Manifest {
         }
         nextFile = bytes.number(at: 4)
         for index in totals.indices {
-            let at = 8 + 16 * index
+            let at = 8 + 24 * index
             totals[index] = Total(
                 rows: bytes.number(at: at),
-                sumOfChecksums: bytes.number(at: at + 8)
+                sumOfChecksums: bytes.number(at: at + 8),
+                bytes: bytes.number(at: at + 16)
             )
         }
-        for at in stride(from: 8 + 16 * totals.count, to: bytes.count, by: 12) {
+        for at in stride(from: 8 + 24 * totals.count, to: bytes.count, by: 12) {
             let length: UInt32 = bytes.number(at: at + 4)
             let live: UInt32 = bytes.number(at: at + 8)
             files[bytes.number(at: at)] = FileUse(length: Int(length), live: Int(live))
@@ -70,6 +79,7 @@ struct Manifest {
         for total in totals {
             bytes.append(littleEndian: total.rows)
             bytes.append(littleEndian: total.sumOfChecksums)
+            bytes.append(littleEndian: total.bytes)
         }
         for (number, use) in files.sorted(by: { $0.key < $1.key }) {
             bytes.append(littleEndian: number)

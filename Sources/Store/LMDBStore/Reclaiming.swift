@@ -9,16 +9,12 @@ struct Reclaiming {
     static let rowCost = 64
     private static let leastBytes = 4 << 20
 
-    /// How many bytes a commit may move. That is more than it adds, so that a round keeps up.
-    static func budget(adding bytes: Int) -> Int { leastBytes + 4 * bytes }
-
     /// Begins a round once a third of the database is dead values. Each file then gives back at
     /// least a quarter of what is read, so the next round is far off.
-    init?(dueIn manifest: Manifest, rowBytes: Int) {
+    init?(dueIn manifest: Manifest) {
         let live = manifest.liveValueBytes
-        guard manifest.valueBytes - live > max((live + rowBytes) / 2, Self.leastBytes) else {
-            return nil
-        }
+        let least = max((live + manifest.rowBytes) / 2, Self.leastBytes)
+        guard manifest.valueBytes - live > least else { return nil }
         self.init(in: manifest, deadShare: 4)
     }
 

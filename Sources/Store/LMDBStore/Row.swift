@@ -47,11 +47,10 @@ enum Row {
         return checksum.value
     }
 
-    /// Fills in the checksum of a finished row, and returns it.
-    static func seal(_ row: inout [UInt8], key: Span<UInt8>, in table: Table) -> UInt32 {
+    /// Fills in the checksum of a finished row.
+    static func seal(_ row: inout [UInt8], key: Span<UInt8>, in table: Table) {
         let checksum = expectedChecksum(of: row.span, key: key, in: table)
         for index in 0..<4 { row[index] = UInt8(truncatingIfNeeded: checksum >> (8 * index)) }
-        return checksum
     }
 
     // MARK: Table `key`

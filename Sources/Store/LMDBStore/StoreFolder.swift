@@ -20,6 +20,8 @@ package struct StoreFolder: Sendable {
     package var rows: String { path + "/rows.mdb" }
     /// Becomes `rows` once it is complete.
     var newRows: String { rows + ".new" }
+    /// See `CompactCopy`.
+    var compactRows: String { rows + ".compact" }
     var oldRows: String { path + "/data.mdb" }
     package var suspectMarker: String { path + "/suspect" }
 

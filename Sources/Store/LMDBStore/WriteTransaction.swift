@@ -100,7 +100,8 @@ final class WriteTransaction {
             Row.begin(&row, keyChecksum: keyChecksum, place: nil)
             row.append(copying: record)
         }
-        manifest.totals[Table.key.rawValue].add(Row.seal(&row, key: key, in: .key))
+        Row.seal(&row, key: key, in: .key)
+        manifest.totals[Table.key.rawValue].add(row.span, key: key)
         try records.put(key, row.span, flags: MDB_APPEND)
         self.row = row
     }
@@ -116,7 +117,7 @@ final class WriteTransaction {
 
     private func forgetRecord(_ row: Span<UInt8>, key: Span<UInt8>) throws(BackendError) {
         try check.verify(row, key: key, in: .key)
-        manifest.totals[Table.key.rawValue].remove(Row.checksum(of: row))
+        manifest.totals[Table.key.rawValue].remove(row, key: key)
         if let place = Row.place(in: row) { manifest.files[place.file]?.live -= Int(place.length) }
     }
 
@@ -152,7 +153,8 @@ final class WriteTransaction {
                 return true
             }
             if isMoved {
-                manifest.totals[Table.key.rawValue].add(Row.seal(&moved, key: key.span, in: .key))
+                Row.seal(&moved, key: key.span, in: .key)
+                manifest.totals[Table.key.rawValue].add(moved.span, key: key.span)
                 try records.put(key.span, moved.span, flags: MDB_CURRENT)
             }
             hasRow = try records.next()
@@ -166,10 +168,10 @@ final class WriteTransaction {
     func put(_ key: Span<UInt8>, _ value: Span<UInt8>, in table: Table) throws(BackendError) {
         var row = [UInt8](repeating: 0, count: Row.valueStart)
         row.append(copying: value)
-        let checksum = Row.seal(&row, key: key, in: table)
+        Row.seal(&row, key: key, in: table)
         try change(key, in: table) { cursor, _ throws(BackendError) in try cursor.put(key, row.span)
         }
-        if table != .manifest { manifest.totals[table.rawValue].add(checksum) }
+        if table != .manifest { manifest.totals[table.rawValue].add(row.span, key: key) }
     }
 
     /// Takes the row out of the total, if it exists, so that `body` can replace or delete it.
@@ -186,7 +188,7 @@ final class WriteTransaction {
         if exists, table != .manifest {
             try cursor.withRow { key, row throws(BackendError) in
                 try check.verify(row, key: key, in: table)
-                manifest.totals[table.rawValue].remove(Row.checksum(of: row))
+                manifest.totals[table.rawValue].remove(row, key: key)
             }
         }
         try body(cursor, exists)

@@ -1,5 +1,6 @@
 internal import CLMDB
 internal import DiskIO
+internal import Dispatch
 internal import Keyspace
 internal import Synchronization
 
@@ -14,15 +15,19 @@ internal import Synchronization
 final class Writer: @unchecked Sendable {  // one thread at a time
     private let database: Database
     private var folder: StoreFolder { database.folder }
-    var environment: LMDBEnvironment
+    /// The owner opens its views of this.
+    private let current: Mutex<LMDBEnvironment>
+    var environment: LMDBEnvironment { current.withLock { $0 } }
     /// As of the last commit.
     private(set) var manifest: Manifest
     private let values: ValueWriter
-    private var reclaiming: Reclaiming?
     private var needsReset = true
+    /// Files that have lost their names. Whoever lets go of one last waits until the disk has freed
+    /// it, and that must not be the owner, whose view has them until after the commit.
+    private var retired: [any Sendable] = []
 
-    /// Reclaiming needs room before it frees any, and leaves this much to the WAL.
-    private static let reserve = 128 << 20
+    var holdsRetiredFiles: Bool { !retired.isEmpty }
+    var isSyncing: Bool { values.isSyncing }
 
     init(
         _ database: Database,
@@ -31,7 +36,7 @@ final class Writer: @unchecked Sendable {  // one thread at a time
         isSyncing: Bool = true
     ) throws(BackendError) {
         self.database = database
-        self.environment = environment
+        current = Mutex(environment)
         self.manifest = manifest
         values = ValueWriter(database, isSyncing: true)
         if !isSyncing { try suspendSyncs() }
@@ -53,7 +58,7 @@ final class Writer: @unchecked Sendable {  // one thread at a time
         do throws(BackendError) {
             try commit(body)
         } catch {
-            (needsReset, reclaiming) = (true, nil)
+            needsReset = true
             throw database.noting(error)
         }
     }
@@ -82,60 +87,53 @@ final class Writer: @unchecked Sendable {  // one thread at a time
         try values.finishCommit()
         try transaction.commit()
         manifest = transaction.manifest
-        database.files.withLock { files in for number in dead { files[number] = nil } }
+        retired += database.files.withLock { files in
+            dead.compactMap { files.removeValue(forKey: $0) }
+        }
         // The commit has succeeded. The next one removes the files, or reports why it cannot.
         if isInPlace, (try? values.remove(dead)) == nil { needsReset = true }
     }
 
-    // MARK: Reclaiming
-
-    func write(_ batch: WriteBatch) throws(BackendError) {
+    /// Commits a batch, and moves `budget` bytes of the round with it.
+    ///
+    /// - Returns: What is left of the round.
+    func write(_ batch: WriteBatch, moving round: Reclaiming? = nil, budget: Int = 0)
+        throws(BackendError) -> Reclaiming?
+    {
+        var rest: Reclaiming?
         try write { transaction throws(BackendError) in
             try transaction.apply(batch)
-            if reclaiming == nil {
-                let rowBytes = Int(environment.fileSize)
-                reclaiming = Reclaiming(dueIn: transaction.manifest, rowBytes: rowBytes)
-            }
-            let budget = Reclaiming.budget(adding: batch.byteCount)
-            guard reclaiming != nil, transaction.hasValueFiles,
-                try freeSpace() > budget + Self.reserve
+            guard var round, transaction.hasValueFiles else { return }
+            try values.closeTail(ifAmong: round.files)
+            try values.flush()
+            guard let next = try transaction.move(from: round, budget: budget),
+                !round.isFinished(in: transaction.manifest)
             else { return }
-            try reclaim(in: transaction, budget: budget)
+            round.next = next
+            rest = round
         }
+        return rest
     }
 
-    /// Moves the live records out of all files that have dead ones, in commits of their own.
-    func reclaimAll() throws(BackendError) {
-        guard environment.isInPlace else { return }
-        reclaiming = Reclaiming(thoroughIn: manifest)
-        while reclaiming != nil {
-            try write { transaction throws(BackendError) in
-                guard transaction.hasValueFiles else { return reclaiming = nil }
-                try reclaim(in: transaction, budget: ValueFile.capacity)
-            }
-        }
+    // MARK: Retired files
+
+    func replaceEnvironment(with fresh: LMDBEnvironment) {
+        needsReset = true
+        retired.append(current.withLock { exchange(&$0, with: fresh) })
     }
 
-    private func reclaim(in transaction: WriteTransaction, budget: Int) throws(BackendError) {
-        guard var round = reclaiming.take() else { return }
-        try values.closeTail(ifAmong: round.files)
-        try values.flush()
-        guard let next = try transaction.move(from: round, budget: budget),
-            !round.isFinished(in: transaction.manifest)
-        else { return }
-        round.next = next
-        reclaiming = round
-    }
-
-    private func freeSpace() throws(BackendError) -> Int64 {
-        try folder.onDisk { () throws(DiskError) in try folder.disk.freeSpace(folder.path) }
+    /// Call before a commit, when the owner has renewed its view.
+    func releaseRetiredFiles() {
+        guard holdsRetiredFiles else { return }
+        let files = Mutex(exchange(&retired, with: []))
+        DispatchQueue.global().async { files.withLock { $0 = [] } }
     }
 
     // MARK: Deleted files
 
     /// Returns the names of the files that it has written again.
-    func putBackDeletedFiles() throws(BackendError) -> [String] {
-        guard !manifest.files.isEmpty, environment.isInPlace else { return [] }
+    func putBackValueFiles() throws(BackendError) -> [String] {
+        guard !manifest.files.isEmpty else { return [] }
         let present = Set(try folder.listValues())
         let missing = manifest.files.filter { !present.contains($0.key) }
         for (number, use) in missing { try values.putBack(number, length: use.length) }

@@ -24,14 +24,8 @@ extension Member {
         }
     }
 
-    /// The backend's size once all applied entries are committed. Its files grow only by the
-    /// pending bytes that do not fit into free pages. Space that comes back by itself is not taken.
-    var spaceTaken: Int64 {
-        max(
-            backend.sizeOnDisk - backend.sizeReclaimable,
-            backend.sizeInUse + Int64(keyspace.pendingBytes)
-        )
-    }
+    /// What the quota counts. Unused space is not among it, since that comes back by itself.
+    var spaceTaken: Int64 { backend.sizeInUse + Int64(keyspace.pendingBytes) }
 
     /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each voter, leader or
     /// not, checks its own size. Any member's alarm blocks all writes, so a second one is not

@@ -55,6 +55,11 @@ extension Member {
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
         }
+        if case .keys = request.content, keyspace.indexBytes >= configuration.limits.indexBytes,
+            Quota.cost(of: request) > 0
+        {
+            return reply(.failure(.indexFull))
+        }
         let data = request.data
         guard data.count <= configuration.maxRequestBytes else {
             return reply(.failure(.requestTooLarge))

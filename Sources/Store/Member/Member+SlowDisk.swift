@@ -9,7 +9,6 @@ struct SlowDisk {
     var backendSince: Tick?
     /// When applying paused for the prefetch that is running.
     var prefetchSince: Tick?
-    var isDefragmenting = false
     /// Kept only by a leader.
     var lag = SyncLag()
     /// The commit index at the last tick, and the last tick at which it had risen.
@@ -43,12 +42,6 @@ extension Member {
     /// move.
     package var isBehind: Bool { slowDisk.isBehind }
 
-    /// A defragmentation holds the backend's commits back, which says nothing about the disk.
-    package func noteDefragmentation(isRunning: Bool) {
-        if slowDisk.isDefragmenting, slowDisk.backendSince != nil { slowDisk.backendSince = now }
-        slowDisk.isDefragmenting = isRunning
-    }
-
     func noteBackendCommit() {
         let isTimely = max(backendTicks, prefetchTicks) < configuration.electionTicks
         if isTimely { slowDisk.handedOverIn = nil }
@@ -60,9 +53,7 @@ extension Member {
 
     private var walTicks: Int { logWrites.oldest.map { now - $0 } ?? 0 }
 
-    private var backendTicks: Int {
-        slowDisk.isDefragmenting ? 0 : slowDisk.backendSince.map { now - $0 } ?? 0
-    }
+    private var backendTicks: Int { slowDisk.backendSince.map { now - $0 } ?? 0 }
 
     private var prefetchTicks: Int { slowDisk.prefetchSince.map { now - $0 } ?? 0 }
 

@@ -207,7 +207,8 @@ extension Member {
     }
 
     /// Changes the `MemberConfiguration.Limits` of the same names.
-    package func limitWrites(pendingBytes: Int, waitingBytes: Int) {
+    package func limitWrites(pendingBytes: Int, waitingBytes: Int, indexBytes: Int = .max) {
+        configuration.limits.indexBytes = indexBytes
         configuration.limits.pendingBytes = pendingBytes
         configuration.limits.waitingBytes = waitingBytes
         raft.limitUncommittedSize(to: pendingBytes)

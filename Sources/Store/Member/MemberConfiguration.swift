@@ -94,6 +94,8 @@ package struct MemberConfiguration: Sendable {
         package var pendingBytes = 64 << 20
         /// Bytes of the writes whose clients wait at this member. Further writes are refused.
         package var waitingBytes = 256 << 20
+        /// From this `Keyspace.indexBytes` on, puts are refused. Entries are applied regardless.
+        package var indexBytes = Int.max
         /// Entries applied in one turn of the loop.
         package var entriesPerTurn = 1_000
         /// Bytes of entries applied in one turn of the loop.

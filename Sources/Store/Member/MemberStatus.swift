@@ -17,10 +17,18 @@ package struct MemberStatus: Hashable, Sendable {
     package let backendBytes: Int64
     package let backendBytesInUse: Int64
     package let quotaBytes: Int64?
+    package let index: IndexMemory
     /// The backend's schema version; nil while the backend is empty.
     package let storageVersion: ServerVersion?
     /// What etcd's `Status.errors` would list.
     package let errors: [String]
+}
+
+/// See `Keyspace.indexBytes`.
+package struct IndexMemory: Hashable, Sendable {
+    package let bytes: Int
+    package let historyBytes: Int
+    package let limit: Int
 }
 
 extension Member {
@@ -40,6 +48,11 @@ extension Member {
             backendBytes: backend.sizeOnDisk,
             backendBytesInUse: backend.sizeInUse,
             quotaBytes: quota.limitBytes,
+            index: IndexMemory(
+                bytes: keyspace.indexBytes,
+                historyBytes: keyspace.indexHistoryBytes,
+                limit: configuration.limits.indexBytes
+            ),
             storageVersion: storageVersion,
             errors: (raft.leader == .none ? ["etcdserver: no leader"] : [])
                 + (diskStall.map { ["etcdserver: \($0)"] } ?? [])

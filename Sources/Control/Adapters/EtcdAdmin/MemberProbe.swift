@@ -98,7 +98,15 @@ struct MemberProbe {
         probe.isLearner = answer.isLearner
         probe.term = answer.raftTerm
         probe.appliedIndex = answer.raftAppliedIndex
-        if let report = ConnectionReport(in: answer) {
+        let report = MemberReport(in: answer) ?? MemberReport()
+        if report.indexLimit > 0 {
+            probe.index = Probe.Index(
+                bytes: report.indexBytes,
+                historyBytes: report.indexHistoryBytes,
+                limit: report.indexLimit
+            )
+        }
+        if report.limit > 0 {
             probe.connectionLimit = Probe.ConnectionLimit(
                 limit: report.limit,
                 address: report.address,

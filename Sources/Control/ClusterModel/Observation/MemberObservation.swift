@@ -274,6 +274,23 @@ package struct Probe: Hashable, Sendable {
         }
     }
 
+    /// The memory of a member's index of keys and revisions. At the limit, it refuses puts.
+    package struct Index: Hashable, Sendable {
+        package let bytes: Int64
+        /// The part that a compaction could free.
+        package let historyBytes: Int64
+        package let limit: Int64
+
+        package init(bytes: Int64, historyBytes: Int64, limit: Int64) {
+            (self.bytes, self.historyBytes, self.limit) = (bytes, historyBytes, limit)
+        }
+
+        package var isNearLimit: Bool { bytes >= limit / 100 * ClusterView.compactionPercent }
+
+        /// With less, a compaction would cost the history and bring little.
+        package var isFilledByHistory: Bool { historyBytes >= bytes / 4 }
+    }
+
     package var verdict: Verdict
     /// Lower-case hexadecimal. This and the other optional fields are nil if the member did not
     /// report them.
@@ -307,6 +324,8 @@ package struct Probe: Hashable, Sendable {
     package var hasUsers = false
     /// Set while an `etcd-member` refuses new clients.
     package var connectionLimit: ConnectionLimit?
+    /// Reported by `etcd-member` from 0.7.0 on.
+    package var index: Index?
     /// The Raft term of `leaderID`.
     package var term: UInt64?
     package var appliedIndex: UInt64?
@@ -324,6 +343,12 @@ package struct Probe: Hashable, Sendable {
     }
 
     package var isServing: Bool { verdict == .serving || verdict == .servingWithAlarm }
+
+    /// Whether unused space comes back by itself, and does not count against the quota.
+    package var reclaimsSpace: Bool { index != nil }
+
+    /// What the member's quota counts.
+    package var sizeForQuota: Int64? { reclaimsSpace ? dbSizeInUse : dbSize }
 }
 
 extension MemberObservation {

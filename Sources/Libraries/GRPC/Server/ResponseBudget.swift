@@ -37,6 +37,8 @@ package final class ResponseBudget: Sendable {
         used.load(ordering: .relaxed) <= max(own.bytes, limit.load(ordering: .relaxed))
     }
 
+    package var usedBytes: Int { used.load(ordering: .relaxed) }
+
     package var hasRoom: Bool { hasRoom(besides: nil) }
 
     /// A response is not held up by its own reservation, so one of any size can finish.

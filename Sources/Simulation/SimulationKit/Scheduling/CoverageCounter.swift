@@ -53,6 +53,10 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case proposalHeld
     /// A proposal failed before its timeout because its leader was replaced.
     case proposalStranded
+    /// A member refused a put because its index was full.
+    case proposalLackedMemory
+    /// A backend got an empty batch, to give space back.
+    case committedForUpkeep
     /// A member applied an entry that only other members had synced.
     case appliedBeforeSync
     /// A leader transferred leadership because of its slow disk.

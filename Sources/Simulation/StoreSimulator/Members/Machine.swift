@@ -39,6 +39,7 @@ package final class Machine {
     var isGone = false
     /// Whether a member was ever told of a full disk, in which case it may drop its log.
     var wasShortOfSpace = false
+    private var hasMoreMemory = false
     private var runCount = 0
     /// The highest revision that a client had seen when the member started.
     var revisionAtStart: Int64 = 0
@@ -83,6 +84,7 @@ package final class Machine {
         self.id = id
         self.first = first
         self.options = options
+        rows.reclaimsPerCommit = options.reclaimsPerCommit
     }
 
     package var syncedIndex: LogIndex { durable.lastIndex }
@@ -166,6 +168,7 @@ package final class Machine {
         configuration.limits.keysPerTurn = options.entriesPerTurn
         configuration.limits.pendingBytes = options.pendingBytes
         configuration.limits.waitingBytes = options.pendingBytes
+        configuration.limits.indexBytes = hasMoreMemory ? .max : options.indexBytes
         configuration.quotaBackendBytes = options.quotaBytes
         configuration.preVote = options.preVote
         configuration.writeLogPrefixes = [[]]
@@ -175,6 +178,12 @@ package final class Machine {
             configuration.leaseCheckpointSeconds = seconds
         }
         return configuration
+    }
+
+    /// Lifts the limit on the index, as a user would once puts are refused.
+    func addMemory() {
+        hasMoreMemory = true
+        member?.limitWrites(pendingBytes: options.pendingBytes, waitingBytes: options.pendingBytes)
     }
 
     /// Simulates a kill (`.everything`) or a power loss. After a kill, unsynced writes stay in the

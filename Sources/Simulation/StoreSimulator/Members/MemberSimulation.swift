@@ -57,6 +57,7 @@ package final class MemberSimulation {
     private func checkLiveness() {
         injector.stop()
         world.transferFault = nil
+        for machine in world.machines { machine.addMemory() }
         let core = chooseCore()
         phase("faults stop for \(core.map { world.machines[$0].name }.joined(separator: " "))")
         world.stage.network.calm()
@@ -158,6 +159,21 @@ package final class MemberSimulation {
         if !hasAll { world.stage.report(workload.checkObservers()) }
     }
 
+    /// Checks that idle members give back the space of compacted rows.
+    private func checkSpace() {
+        let running = world.machines.filter { $0.member != nil }
+        func unused() -> Int64 {
+            running.compactMap(\.backend).map { $0.sizeOnDisk - $0.sizeInUse }.max() ?? 0
+        }
+        let step = options.world.reclaimsPerCommit
+        guard step > 0 else { return }
+        phase("waiting for unused space to come back")
+        let commitTime = 2 * (options.world.backendInterval + options.world.backendDelay.upperBound)
+        let bound = timeout + Int(unused()) / step * commitTime
+        if world.run(atMost: bound, until: { unused() == 0 || isViolated }) { return }
+        world.stage.report("space returns", "\(unused()) bytes are still unused after \(bound)ms")
+    }
+
     private func checkConvergence() {
         phase("all faults are healed")
         workload.stop()
@@ -171,6 +187,7 @@ package final class MemberSimulation {
         }
         if !isViolated { checkLeases() }
         if !isViolated { checkWatches() }
+        if !isViolated { checkSpace() }
         world.history.abandonAll()
         if isViolated { return }
         let operations = world.finalOperations

@@ -7,6 +7,8 @@ package final class RowArchive: @unchecked Sendable {  // runs are single-thread
     private var count: UInt64 = 0
     /// Errors that the next commits throw instead of doing anything.
     package var failures: [BackendError.Kind] = []
+    /// The bytes of deleted rows that each commit gives back.
+    var reclaimsPerCommit = 0
 
     /// Keeps rows that no file refers to any more, for tests that revisit earlier disk states.
     private let keepsAll: Bool

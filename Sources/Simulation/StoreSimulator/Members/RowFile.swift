@@ -41,6 +41,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // runs are single-
                 detail: "the rows of commit \(newest) were already discarded"
             )
         }
+        rows.reclaim(perCommit: archive.reclaimsPerCommit)
     }
 
     private static func number(
@@ -105,10 +106,7 @@ package final class RowFile: Backend, @unchecked Sendable {  // runs are single-
         try rows.renewReader()
     }
 
-    /// Nothing of the file is unused, so a copy would be the same.
-    package func writeCompactCopy() throws(BackendError) { try rows.writeCompactCopy() }
-    package func adoptCompactCopy() throws(BackendError) { try rows.adoptCompactCopy() }
-
+    package var upkeep: UpkeepState { rows.upkeep }
     package var sizeOnDisk: Int64 { rows.sizeOnDisk }
     package var sizeInUse: Int64 { rows.sizeInUse }
 

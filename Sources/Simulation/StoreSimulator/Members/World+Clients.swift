@@ -105,6 +105,7 @@ extension World {
                 if case .success(.put(let put)) = result {
                     writeLog.acknowledged.append(put.header.revision)
                 }
+                if case .failure(.indexFull) = result { stage.count(.proposalLackedMemory) }
                 conclude(token, index, result.map { Operation.Response($0, to: request) })
             }
         }

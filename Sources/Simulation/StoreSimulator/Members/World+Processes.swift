@@ -229,6 +229,7 @@ extension World {
         }
         if turn.needsFreeSpace { measureFreeSpace(index) }
         if let batch = turn.backend {
+            if batch.operationCount == 0 { stage.count(.committedForUpkeep) }
             afterDisk(options.backendDelay, index) { [unowned self] in commit(batch, on: index) }
         }
         if turn.becameReady { readyMembers.append(index) }

@@ -19,7 +19,7 @@ extension Keyspace {
     /// batch is sealed.
     ///
     /// - Parameters:
-    ///   - needsResponse: If false, the response leaves out deleted values and a transaction's
+    ///   - needsResponse: If false, the response leaves out all records, and a transaction's
     ///     operations.
     ///   - work: About how many keys may be handled; reduced by those that were.
     package func begin(
@@ -30,7 +30,11 @@ extension Keyspace {
         work: inout Int
     ) -> Outcome? {
         advance(to: index, term: term)
-        var transaction = Transaction(base: revision, mayPause: work < .max)
+        var transaction = Transaction(
+            base: revision,
+            mayPause: work < .max,
+            mostHeldBytes: needsResponse ? min(mostHeldBytes, roomForResponse()) : 0
+        )
         do throws(EtcdError) {
             if let refusal = refusal(of: request) { throw refusal }
             try authorize(request)
@@ -76,7 +80,7 @@ extension Keyspace {
     private func finish(_ transaction: Transaction, _ response: ApplyResponse) -> Outcome {
         revision = transaction.current
         var outcome = Outcome(.success(response), changes: transaction.changes)
-        outcome.isResponseCut = transaction.responseBytes > mostHeldBytes
+        outcome.isResponseCut = transaction.isResponseCut
         return outcome
     }
 
@@ -179,7 +183,9 @@ extension Keyspace {
         if lease != 0 || !leases.isWithoutKeys { leases.attach(Array(key), to: lease) }
         var response = PutResponse()
         response.header.revision = revision.main
-        if request.prevKv, let previous { response.prevKv = previous.keyValue }
+        if request.prevKv, let previous, let held = transaction.hold(previous) {
+            response.prevKv = held
+        }
         return response
     }
 

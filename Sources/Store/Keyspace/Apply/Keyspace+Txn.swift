@@ -10,14 +10,19 @@ extension Keyspace {
     }
 
     /// With `mayPause`, returns nil instead of waiting for the disk; see `prefetch(for:)`.
-    package func read(_ request: KeyRequest.Txn, mayPause: Bool) throws(EtcdError) -> TxnResponse? {
+    ///
+    /// - Throws: `responseTooLarge` if its records exceed `mostBytes`.
+    package func read(_ request: KeyRequest.Txn, mayPause: Bool, mostBytes: Int = .max)
+        throws(EtcdError) -> TxnResponse?
+    {
         guard request.isReadOnly else { fatalError("write transaction on the read-only path") }
-        var transaction = Transaction(base: revision, mayPause: mayPause)
+        var transaction = Transaction(base: revision, mayPause: mayPause, mostHeldBytes: mostBytes)
         var work = Int.max
         let execution = TxnExecution(request, self, needsResponse: true)
         guard case .txn(let response) = try execution.step(self, &transaction, work: &work) else {
             return nil
         }
+        if transaction.isResponseCut { throw .responseTooLarge }
         return response
     }
 

@@ -44,10 +44,10 @@ final class RangeDeletion: SlicedCommand {
                 }
                 if returnsValues {
                     let record = keyspace.record(version.revision)
-                    response.prevKvs.append(record.keyValue)
                     work -= record.bytes.count / bytesPerKeyOfWork
-                    transaction.responseBytes += record.bytes.count
-                    if transaction.responseBytes > keyspace.mostHeldBytes {
+                    if let held = transaction.hold(record) {
+                        response.prevKvs.append(held)
+                    } else {
                         (returnsValues, response.prevKvs) = (false, [])
                     }
                 }

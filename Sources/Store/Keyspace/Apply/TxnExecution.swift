@@ -88,7 +88,7 @@ final class TxnExecution: SlicedCommand {
             }
             deletion = nil
             add(.responseDeleteRange(done))
-        case .range where !needsResponse || transaction.responseBytes > keyspace.mostHeldBytes:
+        case .range where !needsResponse || transaction.isResponseCut:
             reading = nil
             add(nil)
         case .range(let range) where range.rangeEnd.isEmpty:
@@ -96,7 +96,7 @@ final class TxnExecution: SlicedCommand {
                 let version = try keyspace.findVersion(for: range, current: transaction.current)
                 if keyspace.pauses(&transaction, for: version) { return false }
             }
-            let done = try keyspace.rows(range, current: transaction.current).response
+            let done = transaction.hold(try keyspace.rows(range, current: transaction.current))
             add(.responseRange(done))
         case .range(let range):
             if reading == nil { reading = try TxnRange(range, keyspace, transaction.current) }
@@ -167,14 +167,12 @@ private final class TxnRange {
         if records == nil { records = try walk.step(keyspace, keys: work) }
         let bytes = min(work, .max / bytesPerKeyOfWork) * bytesPerKeyOfWork
         let pauses = transaction.mayPause
-        var size = 0
         let isFinished = records?.read(keyspace, bytes: bytes, pauses: pauses) { first, second in
             let record = Record(joining: first, second)
-            response.kvs.append(record.keyValue)
+            if let held = transaction.hold(record) { response.kvs.append(held) }
             work -= 1 + record.bytes.count / bytesPerKeyOfWork
-            size += record.bytes.count
         }
-        transaction.responseBytes += size + (records?.abandonedBytes ?? 0)
+        if records?.abandonedBytes ?? 0 > 0 { transaction.isResponseCut = true }
         guard isFinished == true, let records else {
             if let next = records?.upcoming {
                 _ = keyspace.pauses(&transaction, for: next.first, then: Array(next.dropFirst()))

@@ -52,15 +52,15 @@ package protocol Backend: RecordSource {
     /// Lets reads see everything committed so far.
     func renewReader() throws(BackendError)
 
-    /// First step of defragmentation: durably writes the live data to a new file next to the old
-    /// one. Runs on the backend thread; nothing may be committed until `adoptCompactCopy`. An error
-    /// changes nothing.
-    func writeCompactCopy() throws(BackendError)
+    /// As of the last commit.
+    var upkeep: UpkeepState { get }
 
-    /// Second step of defragmentation: replaces the file with the copy and reads from it, as of the
-    /// last commit. Open views keep the old file. After an error the backend is unusable; the next
-    /// start finds either the old or the new file, and both hold the same data.
-    func adoptCompactCopy() throws(BackendError)
+    /// Makes the next commits give back all unused space. Open views keep their files.
+    func beginDefragmentation()
+
+    /// The error that has ended a defragmentation or other upkeep since the last call. It has
+    /// changed no data.
+    func takeUpkeepFailure() -> BackendError?
 
     /// Writes files again that were deleted while they were open, and returns their names. Runs on
     /// the backend thread.
@@ -70,10 +70,8 @@ package protocol Backend: RecordSource {
     var isCold: Bool { get }
 
     var sizeOnDisk: Int64 { get }
-    /// The bytes that hold live data, as of the last commit.
+    /// The bytes that hold live data, as of the last commit. The quota counts these.
     var sizeInUse: Int64 { get }
-    /// The dead bytes on disk that the backend frees by itself, and that the quota does not count.
-    var sizeReclaimable: Int64 { get }
 
     /// The bytes that commits have freed since the view was opened, and that it keeps from reuse.
     /// Another thread may be reading the view.
@@ -100,7 +98,11 @@ extension Backend {
 
     package var isCold: Bool { false }
 
-    package var sizeReclaimable: Int64 { 0 }
+    package var upkeep: UpkeepState { .idle }
+
+    package func beginDefragmentation() {}
+
+    package func takeUpkeepFailure() -> BackendError? { nil }
 
     package func bytesPinned(by view: any BackendView) throws(BackendError) -> Int64 { 0 }
 

@@ -8,24 +8,8 @@ package final class ReadOnlyBackend: Backend {
     }
 
     package func commit(_ batch: WriteBatch) throws(BackendError) {
-        throw Self.refusal("commit")
-    }
-
-    package func writeCompactCopy() throws(BackendError) {
-        throw Self.refusal("write a defragmented copy")
-    }
-
-    package func adoptCompactCopy() throws(BackendError) {
-        throw Self.refusal("switch to a defragmented copy")
-    }
-
-    private static func refusal(_ operation: String) -> BackendError {
-        BackendError(
-            kind: .permissionDenied,
-            operation: operation,
-            path: "",
-            detail: "the backend is read-only"
-        )
+        let detail = "the backend is read-only"
+        throw BackendError(kind: .permissionDenied, operation: "commit", path: "", detail: detail)
     }
 
     package func get(_ bucket: Bucket, _ key: [UInt8]) throws(BackendError) -> [UInt8]? {

@@ -11,17 +11,6 @@
 /// Compaction keeps only the last version at or below its revision. If that is a tombstone, it is
 /// kept only when it is at exactly that revision, for watchers that start there.
 package struct KeyHistory: Sendable {
-    /// A packed revision other than the latest.
-    private struct PastRevision: Sendable {
-        let main: Int64
-        let sub: UInt32
-        let isTombstone: Bool
-
-        var key: RecordKey {
-            RecordKey(Revision(main: main, sub: Int64(sub)), isTombstone: isTombstone)
-        }
-    }
-
     private var main: Int64
     private var sub: UInt32
     /// False only if the last revision is known to have no lease.
@@ -30,7 +19,7 @@ package struct KeyHistory: Sendable {
     package private(set) var version: Int64
     /// The revision that started the last generation; 0 if only the tombstone is left.
     package private(set) var createRevision: Int64
-    private var older: [PastRevision] = []
+    private var older: [PackedRecordKey] = []
 
     /// The most changes that one revision can hold.
     static let maximalSub = Int64(UInt32.max)
@@ -123,7 +112,11 @@ package struct KeyHistory: Sendable {
         guard modified.revision < revision else {
             fatalError("revision \(revision) does not follow \(modified.revision) of the same key")
         }
-        older.append(PastRevision(main: main, sub: sub, isTombstone: version == 0))
+        older.append(last)
+    }
+
+    private var last: PackedRecordKey {
+        PackedRecordKey(main: main, sub: sub, isTombstone: version == 0)
     }
 
     // MARK: Compaction
@@ -137,12 +130,16 @@ package struct KeyHistory: Sendable {
         return stays ? reached - 1 : reached
     }
 
-    /// Forgets the first `number` revisions, which must not be all.
-    mutating func removeFirst(_ number: Int) {
-        guard number < count else { fatalError("key history would be left without revisions") }
+    /// Moves the first `number` revisions to `obsolete`, and returns how many it had to copy. If
+    /// those are all, the history must be dropped.
+    mutating func removeFirst(_ number: Int, to obsolete: inout ObsoleteRows) -> Int {
+        if number == count { obsolete.add([last]) }
+        let end = min(number, older.count)
+        let copied = obsolete.add(older[..<end])
         // Histories mostly end with one revision. A copy of a part takes just what it needs;
         // removing in place would keep all the memory.
-        older = Array(older[number...])
+        older = Array(older[end...])
+        return copied
     }
 
     /// Whether it holds on to much more memory than its revisions take.

@@ -3,12 +3,12 @@ extension KeyIndex {
     ///
     /// Keys ascend within each page and match its histories or children in number. A child's keys
     /// lie between its bound and the next. All leaves have the same depth, only a lone root may be
-    /// empty, and live counts are correct.
+    /// empty, and all counts are correct.
     package var fault: String? {
         do throws(IndexFault) {
             var check = IndexCheck()
             _ = try check.walk(root, depth: 0)
-            return nil
+            return check.size == size ? nil : "the index has \(check.size), not \(size)"
         } catch {
             return error.reason
         }
@@ -27,6 +27,7 @@ private struct IndexCheck {
     }
 
     private var leafDepth: Int?
+    private(set) var size = IndexSize()
 
     /// Nil for an empty root.
     mutating func walk(_ page: IndexPage, depth: Int) throws(IndexFault) -> Contents? {
@@ -42,6 +43,9 @@ private struct IndexCheck {
         try expect(page.histories.count == page.count, "histories and keys differ in number")
         try expect(leafDepth ?? depth == depth, "leaves at depth \(depth) and \(leafDepth ?? 0)")
         leafDepth = depth
+        size.keys += page.count
+        size.keyBytes += page.keys.byteCount
+        size.olderRevisions += page.histories.reduce(0) { $0 + $1.count - 1 }
         let hoarder = page.histories.firstIndex(where: \.isWasteful)
         try expect(hoarder == nil, "a key history retains memory for compacted revisions")
         return Contents(

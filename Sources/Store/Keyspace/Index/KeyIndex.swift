@@ -3,6 +3,7 @@
 /// It holds no values. At start it is rebuilt from the `key` bucket, read in revision order.
 package struct KeyIndex {
     private(set) var root = IndexPage()
+    package private(set) var size = IndexSize()
 
     package init() {}
 
@@ -43,6 +44,7 @@ package struct KeyIndex {
     package mutating func delete(_ key: Span<UInt8>, _ revision: Revision) -> Bool {
         guard history(key)?.isLive == true else { return false }
         change(key) { $0.delete(revision) }
+        size.olderRevisions += 1
         return true
     }
 
@@ -80,6 +82,12 @@ package struct KeyIndex {
         var insertion = Insertion(history: first)
         KeyIndex.insert(root, key, &insertion, body)
         if let upper = insertion.upper { root = IndexPage(root, upper) }
+        if insertion.isNew {
+            size.keys += 1
+            size.keyBytes += key.count
+        } else {
+            size.olderRevisions += 1
+        }
         return insertion.history
     }
 
@@ -142,7 +150,10 @@ package struct KeyIndex {
         }
         if history.count > 1 {
             change(key) { $0.undo(version: version, createRevision: createRevision) }
+            size.olderRevisions -= 1
         } else {
+            size.keys -= 1
+            size.keyBytes -= key.count
             KeyIndex.remove(root, key)
             shrinkRoot()
         }
@@ -306,19 +317,21 @@ package struct KeyIndex {
 
     // MARK: Compaction
 
-    /// Removes the revisions made obsolete by a compaction at `revision`, from key `start` on,
-    /// until about `limit` keys and revisions have been visited.
+    /// Moves the revisions made obsolete by a compaction at `revision` to `dead`, from key `start`
+    /// on, until about `limit` keys and revisions have been visited.
     ///
-    /// - Returns: The rows to delete, and the key to resume from (nil at the end).
+    /// - Returns: The key to resume from; nil at the end.
     package mutating func compact(
         at revision: Int64,
         from start: [UInt8],
-        limit: Int
-    ) -> (dead: [RecordKey], next: [UInt8]?) {
-        var slice = CompactionSlice(revision: revision, start: start, budget: limit)
-        slice.run(root, isFirst: true)
+        limit: Int,
+        into dead: inout ObsoleteRows
+    ) -> [UInt8]? {
+        var slice = CompactionSlice(revision: revision, start: start, budget: limit, size: size)
+        slice.run(root, isFirst: true, &dead)
+        size = slice.size
         shrinkRoot()
-        return (slice.dead, slice.next)
+        return slice.next
     }
 }
 

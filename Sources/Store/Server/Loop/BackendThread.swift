@@ -4,7 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// The thread that commits batches in order and defragments the backend.
+/// The thread that commits batches in order.
 final class BackendThread: Sendable {
     private let pool = NIOThreadPool(numberOfThreads: 1)
     let backend: any Backend
@@ -30,34 +30,23 @@ final class BackendThread: Sendable {
         }
     }
 
-    /// Writes a compact copy of the backend's file.
-    func copy(done: @escaping @Sendable (Result<Void, BackendError>) -> Void) {
-        pool.submit { state in
-            guard state == .active else { return }
-            let start = NIODeadline.now()
-            let result = Result { () throws(BackendError) in try self.backend.writeCompactCopy() }
-            self.timings.defragmentations.observe(start.secondsAgo)
-            done(result)
-        }
-    }
-
     /// A deleted value file would be missed only at the next start, when it is too late.
     func putBackDeletedFiles(_ logger: Logger) {
         pool.submit { state in
-            guard state == .active else { return }
-            do throws(BackendError) {
-                for name in try self.backend.putBackDeletedFiles() {
-                    logger.warning(
-                        "wrote a deleted database file again",
-                        metadata: ["file": "\(name)"]
-                    )
-                }
-            } catch {
-                logger.error(
-                    "failed to look for deleted database files",
-                    metadata: ["why": "\(error)"]
-                )
+            if state == .active { self.putBackDeletedFilesNow(logger) }
+        }
+    }
+
+    /// Call on the thread, or once it has stopped.
+    func putBackDeletedFilesNow(_ logger: Logger) {
+        do throws(BackendError) {
+            for name in try backend.putBackDeletedFiles() {
+                logger.warning("wrote a deleted database file again", metadata: ["file": "\(name)"])
             }
+        } catch  where error.kind != .closed {
+            logger.error("failed to look for deleted database files", metadata: ["why": "\(error)"])
+        } catch {
+            // A snapshot has replaced the backend.
         }
     }
 

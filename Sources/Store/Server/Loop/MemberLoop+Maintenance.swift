@@ -28,9 +28,9 @@ extension MemberLoop {
 
     /// Ends all pending maintenance, because the member has stopped or was reopened.
     func dropMaintenance() {
-        let dropped = (flushes, defragmentation.callers, compactionWaiters)
+        let dropped = (flushes, defragmentations, compactionWaiters)
         flushes = []
-        defragmentation = Defragmentation()
+        (defragmentations, defragmentingSince) = ([], nil)
         compactionWaiters = []
         for flush in dropped.0 { flush.done() }
         for caller in dropped.1 { caller(.failure(.stopped)) }
@@ -66,59 +66,46 @@ extension MemberLoop {
 
 // MARK: - Defragmentation
 extension MemberLoop {
-    /// Frees the backend's unused space. Reads and writes continue; only commits wait, until the
-    /// limit on pending writes is reached.
-    func defragment(_ done: @escaping Defragmentation.Reply) {
+    /// Frees all of the backend's unused space. Reads, writes and commits continue.
+    func defragment(_ done: @escaping (Result<Void, EtcdError>) -> Void) {
         guard !isIdle else { return done(.failure(.stopped)) }
-        defragmentation.callers.append(done)
-        if defragmentation.callers.count == 1 { copyBackend() }
+        defragmentations.append(done)
+        if defragmentations.count == 1 { beginDefragmentation() }
     }
 
-    private func copyBackend() {
+    private func beginDefragmentation() {
         let member = member
-        flushBackend {
-            guard !self.isIdle, member === self.member else { return }
-            self.defragmentation.isCopying = true
-            self.logger.info(
-                "defragmenting backend",
-                metadata: ["bytes": "\(self.backend.backend.sizeOnDisk)"]
-            )
-            let loop = NIOLoopBound((self, member), eventLoop: self.eventLoop)
-            self.backend.copy { result in
-                loop.eventLoop.execute {
-                    let (loop, member) = loop.value
-                    // If the backend was closed meanwhile, the callers have already been failed.
-                    guard !loop.isIdle, member === loop.member else { return }
-                    loop.adoptCopy(result)
-                }
-            }
+        flushBackend { [self] in
+            // If the backend was closed meanwhile, the callers have already been failed.
+            guard !isIdle, member === self.member else { return }
+            let bytes = backend.backend.sizeOnDisk
+            logger.info("defragmenting backend", metadata: ["bytes": "\(bytes)"])
+            defragmentingSince = .now()
+            backend.backend.beginDefragmentation()
+            isBackendDue = true
+            wake()
         }
     }
 
-    private func adoptCopy(_ copied: Result<Void, BackendError>) {
-        var answer: Result<Void, EtcdError> = .success(())
-        switch copied {
-        case .success:
-            do throws(BackendError) {
-                // Freeing a large file takes seconds, so drop its last reference on another thread.
-                let oldFile = try backend.backend.openView()
-                defer { NIOThreadPool.singleton.submit { _ in oldFile.close() } }
-                try backend.backend.adoptCompactCopy()
-            } catch {
-                return fail(.backend(error))
-            }
+    /// Call after each commit.
+    func followUpkeep() {
+        guard backend.backend.upkeep != .defragmenting else { return isBackendDue = true }
+        let failure = backend.backend.takeUpkeepFailure()
+        guard let start = defragmentingSince.take() else {
+            guard let failure else { return }
+            return logger.warning("failed to free unused space", metadata: ["why": "\(failure)"])
+        }
+        backend.timings.defragmentations.observe(start.secondsAgo)
+        if let failure {
+            logger.error("failed to defragment backend", metadata: ["why": "\(failure)"])
+        } else {
             let bytes = backend.backend.sizeOnDisk
             logger.info("finished defragmenting backend", metadata: ["bytes": "\(bytes)"])
-        case .failure(let error):
-            logger.error("failed to defragment backend", metadata: ["why": "\(error)"])
-            // gRPC's Unknown code, as etcd uses for a plain Go error.
-            answer = .failure(EtcdError(code: 2, message: "\(error)"))
         }
-        defragmentation.isCopying = false
-        if let batch = defragmentation.takeHeldBatch() { commit(batch) }
-        let caller = defragmentation.callers.removeFirst()
-        if !defragmentation.callers.isEmpty { copyBackend() }
-        caller(answer)
+        let caller = defragmentations.removeFirst()
+        if !defragmentations.isEmpty { beginDefragmentation() }
+        // gRPC's Unknown code, as etcd uses for a plain Go error.
+        caller(failure.map { .failure(EtcdError(code: 2, message: "\($0)")) } ?? .success(()))
     }
 }
 

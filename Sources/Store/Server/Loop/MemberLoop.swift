@@ -68,7 +68,10 @@ final class MemberLoop {
     /// Limits the concurrent snapshots for clients.
     let snapshotFiles = ViewSlots()
     var compactionHashes = CompactionHashes()
-    var defragmentation = Defragmentation()
+    /// The first caller's run is in progress. Each gets its own, since they asked at different times.
+    var defragmentations: [(Result<Void, EtcdError>) -> Void] = []
+    /// When the backend was asked for the present run.
+    var defragmentingSince: NIODeadline?
     /// The last finished compaction that was seen; nil before the first turn.
     var notedCompaction: Int64?
     /// Callers of `awaitCompaction`.
@@ -275,14 +278,12 @@ final class MemberLoop {
         }
         hasPostponedTick = false
         if !installer.isReopening {
-            member.noteDefragmentation(isRunning: defragmentation.isCopying)
             member.tick(missed: missedTicks)
             if member.isBehind { onBehind?() }
         }
         missedTicks = 0
         memory.releaseIfDue(at: now, backend: backend)
-        // A defragmentation changes the files from both threads.
-        if now >= nextFileCheck, !isIdle, defragmentation.callers.isEmpty {
+        if now >= nextFileCheck, !isIdle {
             nextFileCheck = now + .seconds(2)
             backend.putBackDeletedFiles(logger)
         }
@@ -310,7 +311,9 @@ final class MemberLoop {
     }
 
     private func backendSoon() {
-        guard backendTimer == nil, !isIdle, member.keyspace.pendingOperations > 0 else { return }
+        guard backendTimer == nil, !isIdle,
+            member.keyspace.pendingOperations > 0 || backend.backend.upkeep != .idle
+        else { return }
         backendTimer = eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(100)) {
             self.backendTimer = nil
             self.isBackendDue = true
@@ -406,9 +409,8 @@ final class MemberLoop {
         }
     }
 
-    func commit(_ batch: WriteBatch) {
+    private func commit(_ batch: WriteBatch) {
         isCommitting = true
-        if defragmentation.holds(batch) { return }
         let loop = NIOLoopBound(self, eventLoop: eventLoop)
         backend.commit(batch) { result in
             loop.eventLoop.execute { loop.value.committed(batch.number, result) }
@@ -426,6 +428,7 @@ final class MemberLoop {
         case .failure(let error): return fail(.backend(error))
         }
         answerFlushes()
+        followUpkeep()
     }
 
     // MARK: Reopening
@@ -529,7 +532,10 @@ final class MemberLoop {
         return closed.assumeIsolated().flatMap {
             let backend = self.replica.backend
             let stopped = self.replica.stopThreads(on: self.eventLoop)
-            return stopped.assumeIsolated().map { backend.backend.close() }.nonisolated()
+            return stopped.assumeIsolated().map {
+                backend.putBackDeletedFilesNow(self.logger)
+                backend.backend.close()
+            }.nonisolated()
         }.nonisolated()
     }
 

@@ -1,5 +1,5 @@
-/// Divides the memory that a member may use between what can grow under load. The rest is for the
-/// index of keys, copies in transit and the page cache.
+/// Divides the memory that a member may use between what can grow under load. The index of keys
+/// comes first, and the rest is for copies in transit and the page cache.
 package struct MemoryBudget: Equatable, Sendable {
     /// See `MemberConfiguration.Limits`. A write is held several times, so these two are small.
     package let pendingBytes: Int
@@ -15,7 +15,13 @@ package struct MemoryBudget: Equatable, Sendable {
     /// Larger buffers go back to the system when they are freed, and are not kept for reuse.
     let largestKeptBuffer: Int
 
-    /// - Parameter share: The member's memory in bytes.
+    /// The size of the index at which a member with this much memory is near a kill. The rest is
+    /// for the program, the smallest budget, and a compaction.
+    package static func indexLimit(within bytes: Int) -> Int {
+        max(bytes - max(bytes / 4, 28 << 20), bytes / 4)
+    }
+
+    /// - Parameter share: The member's memory in bytes, less its index.
     package init(share: Int = .max) {
         pendingBytes = min(max(share / 16, 4 << 20), 64 << 20)
         waitingBytes = min(max(share / 16, 4 << 20), 256 << 20)

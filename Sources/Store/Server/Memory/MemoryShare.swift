@@ -5,6 +5,8 @@ import DiskIO
 package struct MemoryShare: Equatable, Sendable {
     /// `Int.max` if the kernel shows no limit.
     package private(set) var bytes = Int.max
+    /// What the other members leave at present, which is more than `bytes` if they are smaller.
+    package private(set) var unclaimedBytes = Int.max
     /// The members on this machine, including this one.
     package let members: Int
 
@@ -40,20 +42,24 @@ package struct MemoryShare: Equatable, Sendable {
     ///   - read: Returns the text of a file, if it exists.
     package init(processes: [String], read: (String) -> String?) {
         let name = read("/proc/self/comm")
-        var groups: [Group?] = []
+        var groups: [(group: Group?, bytes: Int)] = []
         for process in processes where name != nil && Int(process) != nil {
             guard read("/proc/\(process)/comm") == name else { continue }
-            groups.append(Group(read("/proc/\(process)/cgroup")))
+            let used = Self.size("RssAnon:", in: read("/proc/\(process)/status")) ?? 0
+            groups.append((Group(read("/proc/\(process)/cgroup")), used))
         }
         members = max(1, groups.count)
-        if let total = Self.machineBytes(read("/proc/meminfo")) { bytes = total / members }
+        let ownBytes = Self.size("RssAnon:", in: read("/proc/self/status")) ?? 0
+        if let total = Self.size("MemTotal:", in: read("/proc/meminfo")) {
+            divide(total, between: groups.map(\.bytes), ownBytes)
+        }
         guard let own = Group(read("/proc/self/cgroup")),
             let mount = Self.mount(of: own, in: read("/proc/self/mountinfo"))
         else { return }
         let files = own.isV1 ? ["memory.limit_in_bytes"] : ["memory.max", "memory.high"]
         for depth in mount.depth...own.path.count {
             let ancestor = own.path[..<depth]
-            let covered = groups.filter { $0?.path.starts(with: ancestor) == true }.count
+            let covered = groups.filter { $0.group?.path.starts(with: ancestor) == true }
             let below = own.path[mount.depth..<depth].joined(separator: "/")
             let directory = below.isEmpty ? mount.point : "\(mount.point)/\(below)"
             for file in files {
@@ -61,15 +67,24 @@ package struct MemoryShare: Equatable, Sendable {
                 guard let line = read("\(directory)/\(file)")?.split(separator: "\n").first,
                     let limit = Int(line)
                 else { continue }
-                bytes = min(bytes, limit / max(1, covered))
+                divide(limit, between: covered.map(\.bytes), ownBytes)
             }
         }
     }
 
-    private static func machineBytes(_ meminfo: String?) -> Int? {
-        for line in (meminfo ?? "").split(separator: "\n") {
-            let words = line.split(separator: " ")
-            guard words.count == 3, words[0] == "MemTotal:", let size = Int(words[1]) else {
+    /// - Parameter used: The memory of each member under the limit, including this one.
+    private mutating func divide(_ limit: Int, between used: [Int], _ ownBytes: Int) {
+        let part = limit / max(1, used.count)
+        let others = used.count > 1 ? max(0, used.reduce(0, +) - ownBytes) : 0
+        bytes = min(bytes, part)
+        unclaimedBytes = min(unclaimedBytes, max(part, limit - others))
+    }
+
+    /// Parses a line such as `MemTotal: 1024 kB`.
+    private static func size(_ label: String, in text: String?) -> Int? {
+        for line in (text ?? "").split(separator: "\n") {
+            let words = line.split(whereSeparator: \.isWhitespace)
+            guard words.count == 3, words[0] == label, let size = Int(words[1]) else {
                 continue
             }
             return size << 10

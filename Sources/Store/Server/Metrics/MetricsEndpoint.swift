@@ -156,14 +156,16 @@ final class MetricsEndpoint {
         out.gauge(
             "etcd_mvcc_db_total_size_in_use_in_bytes",
             status.backendBytesInUse,
-            "Backend size without free pages."
+            "Backend size without unused space."
         )
         if let quota = status.quotaBytes {
-            out.gauge("etcd_server_quota_backend_bytes", quota, "Limit of the backend size.")
+            out.gauge("etcd_server_quota_backend_bytes", quota, "Limit of the size in use.")
         }
+        out.gauge("etcd_mvcc_index_size_in_bytes", status.index.bytes, "Memory of the key index.")
+        out.gauge("etcd_mvcc_index_limit_in_bytes", status.index.limit, "Size that refuses puts.")
         out.flag(
             "etcd_disk_defrag_inflight",
-            loop.defragmentation.isCopying,
+            loop.defragmentingSince != nil,
             "Whether the backend is being defragmented."
         )
         out.gauge("etcd_debugging_mvcc_keys_total", keyspace.keyCount, "Keys that exist.")

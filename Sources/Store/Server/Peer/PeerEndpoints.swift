@@ -206,6 +206,7 @@ final class PeerEndpoints {
             }
             return .stream(to: receiver)
         } catch {
+            loop.logger.warning("refused database snapshot", metadata: ["why": "\(error)"])
             return .answer(.error(.internalServerError, "\(error)", headers))
         }
     }

@@ -52,14 +52,14 @@ final class ConnectionLimit: Sendable {
     }
 
     /// Nil unless the limit is reached, or has just been.
-    var report: ConnectionReport? {
-        state.withLock { state -> ConnectionReport? in
+    var report: MemberReport? {
+        state.withLock { state -> MemberReport? in
             guard state.table.isFull || NIODeadline.now() < state.reportsUntil,
                 let busiest = state.table.busiest,
                 // Most connections have closed, so the busiest address would be an innocent one.
                 state.channels.count > state.table.limit / 2
             else { return nil }
-            var report = ConnectionReport()
+            var report = MemberReport()
             report.limit = Int64(state.table.limit)
             report.address = busiest.address
             report.held = Int64(busiest.count)

@@ -139,7 +139,9 @@ final class KVService {
             let reader = try calls.auth.reader(of: call)
             try member.keyspace.authorize(.txn(request), by: reader)
             try member.keyspace.auth.checkUnchanged(since: reader)
-            guard var response = try member.keyspace.read(request, mayPause: !isPrefetched) else {
+            let most = LargeResponses.threshold
+            let found = try member.keyspace.read(request, mayPause: !isPrefetched, mostBytes: most)
+            guard var response = found else {
                 let again = { self.readSingleKeys(request, call, reply, isPrefetched: true) }
                 guard let prefetch = member.keyspace.prefetch(for: .txn(request)) else {
                     return again()
@@ -147,9 +149,9 @@ final class KVService {
                 return calls.prefetch(prefetch, for: call, then: again)
             }
             response.header = calls.header(revision: response.header.revision)
-            // Redo a large response with `RangeReadCall`, which waits for the memory budget and
-            // charges it.
-            guard response.isLarge else { return reply(.success(response)) }
+            reply(.success(response))
+        } catch  where error == .responseTooLarge {
+            // `RangeReadCall` waits for the memory budget, and charges it.
             read(.transaction(request), call) { reply(.failure($0)) }
         } catch {
             reply(.failure(error))

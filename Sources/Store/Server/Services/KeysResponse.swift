@@ -24,6 +24,10 @@ extension [KeyValue] {
     }
 }
 
+extension PutResponse: KeysResponse {
+    func subtractSize(from bytes: inout Int) { bytes -= prevKv.value.count }
+}
+
 extension DeleteRangeResponse: KeysResponse {
     func subtractSize(from bytes: inout Int) { prevKvs.subtractSize(from: &bytes) }
 }
@@ -35,7 +39,7 @@ extension TxnResponse: KeysResponse {
             case .responseRange(let range): range.kvs.subtractSize(from: &bytes)
             case .responseDeleteRange(let deletion): deletion.subtractSize(from: &bytes)
             case .responseTxn(let txn): txn.subtractSize(from: &bytes)
-            case .responsePut(let put): bytes -= put.prevKv.value.count
+            case .responsePut(let put): put.subtractSize(from: &bytes)
             case nil: break
             }
         }

@@ -59,9 +59,13 @@ struct MaintenanceService {
             status.downgradeInfo.targetVersion = downgrade?.target ?? ""
         }
         // Like `top`, it shows a client's address.
-        if let report = limit.report, calls.auth.denial(of: call, .root) == nil {
-            report.add(to: &status)
-        }
+        var report =
+            limit.report.flatMap { calls.auth.denial(of: call, .root) == nil ? $0 : nil }
+            ?? MemberReport()
+        report.indexBytes = Int64(member.index.bytes)
+        report.indexHistoryBytes = Int64(member.index.historyBytes)
+        report.indexLimit = Int64(member.index.limit)
+        report.add(to: &status)
         reply(.success(status))
     }
 

@@ -45,6 +45,8 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
         expectedRecords * (message.recordCount > 0 ? size / message.recordCount : 4 << 10)
     }
 
+    var expectedHeldBytes: Int { records.expectedHeldBytes }
+
     /// See `RangeRecords.detach`.
     package func detach(from keyspace: Keyspace) -> Bool { records.detach(from: keyspace) }
 

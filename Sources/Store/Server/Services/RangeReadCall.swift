@@ -130,7 +130,7 @@ final class RangeReadCall {
         let hadRoom = hasRoom
         reservation = nil
         let size = encoder.estimatedSize + (transaction?.size ?? 0)
-        let room = responses.budget.reserve(size * expansion)
+        let room = responses.budget.reserve(size * expansion + encoder.expectedHeldBytes)
         reservation = room
         if hadRoom, responses.budget.fits(room) { return true }
         if hadRoom, responses.mayAwaitFit {

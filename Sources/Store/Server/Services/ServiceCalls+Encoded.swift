@@ -24,7 +24,7 @@ extension ServiceCalls {
             respond(to: call, encoded: message)
         case .put(var put):
             put.header = header(revision: put.header.revision)
-            finish(call, .success(put))
+            respond(to: call, withKeys: put)
         case .deleteRange(var deletion):
             deletion.header = header(revision: deletion.header.revision)
             respond(to: call, withKeys: deletion)
@@ -44,9 +44,14 @@ extension ServiceCalls {
         withKeys response: some KeysResponse & SwiftProtobuf.Message
     ) {
         guard response.isLarge else { return finish(call, .success(response)) }
+        var uncounted = Int.max
+        response.subtractSize(from: &uncounted)
+        // It exists twice until it is encoded.
+        let reservation = largeResponses.budget.reserve(2 * (.max - uncounted))
         RangeThreads.computingPool.runIfActive(eventLoop: loop.eventLoop) {
             try response.serializedBuffer()
         }.assumeIsolated().whenComplete { result in
+            defer { withExtendedLifetime(reservation) {} }
             switch result {
             case .success(let message): self.respond(to: call, encoded: message)
             case .failure(let error):

@@ -9,8 +9,8 @@ import NIOPosix
 /// its checksum.
 ///
 /// Each piece is made from a view once the client has taken most of the previous ones. An open view
-/// makes the database grow with every write. Beyond a `SnapshotAllowance`, the remaining pages move
-/// to a file, so that a slow client costs disk space for a while, but neither memory nor quota.
+/// makes the database grow with every write. Beyond `mostPinnedBytes`, the remaining pages move to
+/// a file, so that a slow client costs disk space only for a while, and no memory.
 ///
 ///     waiting -> (a free view) -> reading <-> sending -> over
 final class SnapshotStreamCall {
@@ -23,7 +23,7 @@ final class SnapshotStreamCall {
     private let content: String?
     private var snapshot: OutgoingSnapshot?
     /// The snapshot's view, until that is closed.
-    private var held: (view: any BackendView, allowance: SnapshotAllowance)?
+    private var held: (view: any BackendView, mostPinned: Int64)?
     /// Another thread is using the snapshot.
     private var isBusy = false
     private var isOver = false
@@ -69,12 +69,7 @@ final class SnapshotStreamCall {
             return fail(backend: error)
         }
         let view = content == "users" ? UsersView(of: whole) : whole
-        let allowance = SnapshotAllowance(
-            size: backend.sizeOnDisk - backend.sizeReclaimable,
-            inUse: backend.sizeInUse,
-            quota: loop.member.status.quotaBytes
-        )
-        held = (whole, allowance)
+        held = (whole, backend.mostPinnedBytes)
         work { [spool = loop.spool, isDescribed = content == "described"] in
             try OutgoingSnapshot(of: view, isDescribed: isDescribed, spool: spool)
         } then: { snapshot in
@@ -95,14 +90,11 @@ final class SnapshotStreamCall {
     }
 
     private func sendMore() {
-        guard let snapshot, !isOver else { return }
-        let verdict = judgeView()
-        if verdict == .abort { return fail(.snapshotNearQuota) }
-        guard !isBusy, !isOver else { return }
-        if verdict == .releaseView {
+        guard let snapshot, !isBusy, !isOver else { return }
+        if pinsTooMuch() {
             return work(snapshot.releaseView) { (self.held, self.lastRead) = (nil, .now()) }
         }
-        guard stream.bufferedBytes < Self.unsentBytes else { return }
+        guard !isOver, stream.bufferedBytes < Self.unsentBytes else { return }
         lastRead = .now()
         work(snapshot.next) { responses in
             for response in responses { self.stream.send(response) }
@@ -115,18 +107,13 @@ final class SnapshotStreamCall {
         }
     }
 
-    private func judgeView() -> SnapshotAllowance.Verdict {
-        guard let (view, allowance) = held else { return .keepView }
-        let backend = loop.backend.backend
+    private func pinsTooMuch() -> Bool {
+        guard let (view, mostPinned) = held else { return false }
         do throws(BackendError) {
-            let pinned = try backend.bytesPinned(by: view)
-            return allowance.verdict(
-                size: backend.sizeOnDisk - backend.sizeReclaimable,
-                pinned: pinned
-            )
+            return try loop.backend.backend.bytesPinned(by: view) > mostPinned
         } catch {
             fail(backend: error)
-            return .keepView
+            return false
         }
     }
 
@@ -187,12 +174,6 @@ final class SnapshotStreamCall {
 }
 
 extension EtcdError {
-    fileprivate static let snapshotNearQuota = EtcdError(
-        code: GRPCCode.resourceExhausted.rawValue,
-        message: "snapshot canceled, because writes during it were about to fill the quota; "
-            + "raise the quota, or try again under less load"
-    )
-
     /// Uses gRPC's Unknown code, as etcd does for a plain Go error.
     fileprivate static func snapshot(_ error: any Error) -> EtcdError {
         EtcdError(code: GRPCCode.unknown.rawValue, message: "\(error)")

@@ -3,7 +3,7 @@ import Logging
 import NIOCore
 
 extension Replica {
-    /// Defragments the backend if it has at least `threshold` bytes of free pages. Call it before
+    /// Defragments the backend if it has at least `threshold` bytes of unused space. Call it before
     /// the first turn. A copy that cannot be written, as on a full disk, is only logged.
     func defragment(ifFreeing threshold: Int64, _ logger: Logger) throws(Fatal) {
         let rows = backend.backend
@@ -18,16 +18,13 @@ extension Replica {
         logger.info("defragmenting backend", metadata: sizes)
         let start = NIODeadline.now()
         do throws(BackendError) {
-            try rows.writeCompactCopy()
-        } catch {
-            return logger.error("failed to defragment backend", metadata: ["why": "\(error)"])
-        }
-        backend.timings.defragmentations.observe(start.secondsAgo)
-        do throws(BackendError) {
-            try rows.adoptCompactCopy()
+            if let failure = try rows.defragment() {
+                return logger.error("failed to defragment backend", metadata: ["why": "\(failure)"])
+            }
         } catch {
             throw .backend(error)
         }
+        backend.timings.defragmentations.observe(start.secondsAgo)
         logger.info("finished defragmenting backend", metadata: ["bytes": "\(rows.sizeOnDisk)"])
     }
 }

@@ -172,6 +172,9 @@ struct Replica {
         configuration.leaseCheckpoint = settings.leaseCheckpoint
         configuration.leaseCheckpointPersist = settings.leaseCheckpointPersist
         configuration.limits.pendingBytes = settings.memoryBudget.pendingBytes
+        configuration.limits.indexBytes = MemoryBudget.indexLimit(
+            within: settings.memoryShare?.unclaimedBytes ?? .max
+        )
         configuration.limits.waitingBytes = settings.memoryBudget.waitingBytes
         configuration.limits.prioritizesRevocations = settings.gates.isOn("PriorityRequest")
         configuration.simpleTokenSeconds = settings.auth.simpleTokenSeconds
