@@ -23,6 +23,25 @@ import Testing
         #expect(plan(seen).steps == [.disarm(seen.alarms)])
     }
 
+    @Test func `a member that reclaims its space needs no defragmentation to end NOSPACE`() {
+        var seen = Orders.full()
+        for index in 0..<3 {
+            seen = seen.with(index) {
+                $0.probe.index = .init(bytes: 1, historyBytes: 0, limit: 1000)
+                $0.probe.dbSizeInUse = 900
+            }
+        }
+        #expect(plan(seen).steps == [.compact])
+        seen.quotaRemediation.compaction = .init(revision: 5, at: Orders.now.monotonic)
+        #expect(plan(seen).steps.isEmpty && plan(seen).notes.map(\.reason).contains(.noSpace))
+        for index in 0..<3 { seen = seen.with(index) { $0.probe.dbSizeInUse = 899 } }
+        #expect(plan(seen).steps == [.disarm(seen.alarms)])
+        // A member of 0.6.0 beside them still does.
+        #expect(
+            plan(seen.with(2) { $0.probe.index = nil }).steps == [.defragment(member: "orders-2")]
+        )
+    }
+
     @Test func `a full database is compacted again after keys are deleted`() {
         var seen = Orders.full()
         let long = seen.now.monotonic - .seconds(30)

@@ -45,6 +45,14 @@ import Testing
         #expect((target(seen) != nil) == isDue)
     }
 
+    @Test func `space that a member reclaims costs no history`() {
+        let seen = cluster(using: 700).with(1) {
+            $0.probe.dbSize = 1400
+            $0.probe.index = .init(bytes: 1, historyBytes: 0, limit: 1000)
+        }
+        #expect(target(seen) == nil)
+    }
+
     @Test func `the size of a learner costs no history`() {
         #expect(target(cluster().with(1) { $0.probe.isLearner = true }) == nil)
     }

@@ -107,6 +107,16 @@ import Testing
         return seen
     }
 
+    @Test func `a voter without room for a snapshot is reported, and not restarted`() {
+        let behind = Orders.healthy().hanging(1, for: .seconds(90))
+            .with(1) { $0.probe.isUnready = true }
+            .with(0) { $0.probe.dbSizeInUse = mebibytes(100) }
+        #expect(plan(short(behind, free: 356)).steps == [.restart(member: "orders-1")])
+        let held = plan(short(behind, free: 355))
+        #expect(held.steps.isEmpty && held.blockedBy == .diskPressure)
+        #expect(held.notes.contains { $0.message.contains("orders-1 has not caught up") })
+    }
+
     @Test func `rule 9: no step that copies data begins without enough free disk space`() {
         // A replacement.
         var lost = Orders.healthy().lost(1)

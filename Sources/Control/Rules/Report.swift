@@ -37,6 +37,7 @@ extension ClusterView {
         noteBlockedDrains(&findings)
         noteDiskPressure(&findings)
         noteMissingCompaction(&findings)
+        noteFullIndex(&findings)
         noteScaling(&findings)
         noteRollout(&findings)
         noteAuthentication(&findings)

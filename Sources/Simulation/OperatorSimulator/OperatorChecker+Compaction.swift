@@ -7,7 +7,7 @@ extension OperatorChecker {
     func checkCompactionWarning(_ plan: Plan, _ seen: Observation) {
         checkHistoryCompaction(plan, seen)
         let isLong = seen.serving.contains {
-            $0.probe.dbSizeInUse ?? 0 >= OperatorWorld.sizeWithLongHistory
+            $0.probe.history >= OperatorWorld.sizeWithLongHistory
         }
         // An injected bug's plan has no notes.
         let isIdle =
@@ -28,7 +28,7 @@ extension OperatorChecker {
             case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16)
         else { return }
         world.stage.count(.historyCompacted)
-        if !seen.serving.contains(where: { $0.probe.dbSizeInUse == OperatorWorld.sizeNearQuota }) {
+        if !seen.serving.contains(where: { $0.probe.history >= OperatorWorld.sizeNearQuota }) {
             report(Self.compaction, "the operator compacts a database that is far from its quota")
         }
         let (now, run) = (world.stage.now, world.run?.number)
@@ -48,4 +48,9 @@ extension OperatorChecker {
         else { return }
         report(Self.compaction, "the delta log has not saved revision \(revision)")
     }
+}
+
+extension Probe {
+    /// A long history shows in the index or in the database.
+    fileprivate var history: Int64 { max(index?.bytes ?? 0, dbSizeInUse ?? 0) }
 }

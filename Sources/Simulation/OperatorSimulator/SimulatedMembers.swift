@@ -105,6 +105,12 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         probe.dbSize = world.sizes[process.data] ?? used
         let isLarge = replica.isLearner && world.options.hasLargeLearners
         probe.dbSizeInUse = isLarge ? OperatorWorld.sizeOfLargeLearner : used
+        if world.options.reclaimsSpace, !isLarge {
+            // The index's limit stands for the quota.
+            probe.index = Probe.Index(bytes: used, historyBytes: used / 2, limit: 8 << 30)
+            let isFull = world.sizes[process.data] != nil && !world.isCompacted
+            probe.dbSizeInUse = isFull ? probe.dbSize : OperatorWorld.usualSize
+        }
         world.site?.external?.databases?.describe(replica, in: &probe)
         if probe.verdict == .noLeader {
             return MemberProbeResult(probe: probe, leaderlessList: world.list(of: replica))

@@ -65,7 +65,7 @@ package struct DiskSpace: Hashable, Sendable {
     }
 
     /// - Parameter purpose: Such as `to defragment orders-1`.
-    fileprivate func shortage(_ purpose: String) -> String {
+    package func shortage(_ purpose: String) -> String {
         let text = "not enough free space \(place) \(purpose)"
         return holders.map { "\(text); \($0)" } ?? text
     }

@@ -9,25 +9,36 @@ extension Observation {
 }
 
 extension ClusterView {
-    /// The share of the quota in use from which the operator compacts the history.
+    /// The share of the quota, or of the index's memory, from which the operator compacts the
+    /// history.
     package static let compactionPercent: Int64 = 80
 
-    /// A voter is near its quota, and the operator may compact the history now. After NOSPACE,
-    /// the repair of that alarm takes over.
+    /// A voter is near its quota or its memory limit, and the operator may compact the history now.
+    /// After NOSPACE, the repair of that alarm takes over.
     package var isHistoryCompactionDue: Bool {
         guard record.activity == .serving, voters.hasQuorum,
             seen.alarms.isEmpty, !seen.suspectsCorruption,
             seen.historyCompactedAt.map({ elapsed(since: $0) >= .seconds(60) }) ?? true
         else { return false }
+        return isNearQuota || isHistoryNearMemoryLimit
+    }
+
+    /// A learner may yet be removed for its size, which should cost no history.
+    private var servingVoters: [MemberObservation] { seen.serving.filter { !$0.probe.isLearner } }
+
+    package var isNearQuota: Bool {
         let limit = record.applied.spec.storage.quota.bytes / 100 * Self.compactionPercent
-        return seen.serving.contains { member in
-            // A learner may yet be removed for its size, which should cost no history.
-            if member.probe.isLearner { return false }
-            // LMDB needs adjacent pages for a large value, so its file grows although pages are
+        return servingVoters.contains { member in
+            // 0.6.0 needs adjacent pages for a large value, so its file grows although pages are
             // free. The further it has grown past the limit, the more of them it needs.
             let isEmbedded = record.member(member.name)?.launch?.isEmbedded ?? true
-            let excess = isEmbedded ? max(0, (member.probe.dbSize ?? 0) - limit) : 0
+            let grows = isEmbedded && !member.probe.reclaimsSpace
+            let excess = grows ? max(0, (member.probe.dbSize ?? 0) - limit) : 0
             return member.probe.dbSizeInUse ?? 0 >= limit - 2 * min(excess, limit / 4)
         }
+    }
+
+    private var isHistoryNearMemoryLimit: Bool {
+        servingVoters.compactMap(\.probe.index).contains { $0.isNearLimit && $0.isFilledByHistory }
     }
 }

@@ -122,6 +122,7 @@ package enum Reason: String, Hashable, Sendable, CaseIterable, CustomStringConve
     case oneSeedKept = "OneSeedKept"
     case ordered = "Ordered"
     case outOfMemory = "OutOfMemory"
+    case memoryPressure = "MemoryPressure"
     case outOfReach = "OutOfReach"
     case passwordUnusable = "PasswordUnusable"
     case paused = "Paused"

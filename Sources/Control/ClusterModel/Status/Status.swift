@@ -42,7 +42,7 @@ package func status(
     }
     status.restores = seen.restoreHistory
     let lasting: [Reason] = [
-        .compactionDisabled, .defragmentationFailed, .defragmentationHeld,
+        .compactionDisabled, .memoryPressure, .defragmentationFailed, .defragmentationHeld,
         .defragmentationInterrupts,
     ]
     let warnings = seen.warnings + plan.notes.filter { lasting.contains($0.reason) }.map(\.message)

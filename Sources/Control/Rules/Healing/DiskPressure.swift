@@ -12,6 +12,17 @@ extension ClusterView {
         }
     }
 
+    /// A voter that is behind refuses a snapshot that would fill its disk. A restart cannot help.
+    func lackOfRoomForSnapshot(of member: MemberView) -> String? {
+        guard member.record.isVoter, member.hasAwaitedLeader, voters.hasQuorum,
+            member.probe.leaderID != EtcdMemberID(0),
+            let size = seen.serving.compactMap(\.probe.dbSizeInUse).max(),
+            let disk = seen.space(of: member.name), !disk.hasRoom(for: size)
+        else { return nil }
+        let shortage = disk.shortage("for the snapshot that it may need")
+        return "\(member.name) has not caught up: \(shortage)"
+    }
+
     private func advice(_ disk: DiskSpace) -> String {
         func size(_ trash: [DiskSpace.Trash]) -> String {
             Quantity(bytes: trash.reduce(0) { $0 + $1.bytes }).rounded

@@ -2,8 +2,8 @@ import ClusterAPI
 import ClusterModel
 
 extension ClusterView {
-    /// Compacts the older half of the history of a database that is near its quota. Later writes
-    /// reuse the freed pages, so no member needs to be defragmented.
+    /// Compacts the older half of the history of a database that is near its quota or its memory
+    /// limit. Later writes reuse the freed pages, so no member needs to be defragmented.
     func compactHistory() -> [Proposal] {
         guard isHistoryCompactionDue, let oldest = seen.oldestRevision,
             let newest = seen.serving.filter({ !$0.probe.isLearner }).compactMap(\.probe.revision)
@@ -13,7 +13,8 @@ extension ClusterView {
         if let needed = revisionForDeltaLog(beyond: oldest) { target = min(target, needed) }
         guard target > oldest else { return [] }
         let quota = record.applied.spec.storage.quota
-        let why = "the database has reached \(Self.compactionPercent)% of its \(quota) quota"
+        let share = "has reached \(Self.compactionPercent)% of its"
+        let why = isNearQuota ? "the database \(share) \(quota) quota" : "the index \(share) memory"
         return [.act(.compactHistory(to: target), because: why, .running)]
     }
 

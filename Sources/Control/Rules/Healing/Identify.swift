@@ -19,6 +19,9 @@ extension ClusterView {
                     + "its Pod; check the cluster's DNS"
                 findings.block(name, .nameUnresolved, message)
             }
+            if let why = lackOfRoomForSnapshot(of: member) {
+                findings.block(name, .diskPressure, why)
+            }
             if let reported = member.probe.clusterID, reported != record.clusterID {
                 foreign.append(member)
                 let message = "\(name) reports cluster ID \(reported), expected \(record.clusterID)"

@@ -4,25 +4,35 @@ import ClusterModel
 private let compactionInterval = Duration.seconds(30)
 
 extension ClusterView {
-    /// Warns once half of the quota is in use, and nothing has compacted the history for twice
-    /// kube-apiserver's interval.
+    /// Warns once half of the quota or of the index's memory is in use, and nothing has compacted
+    /// the history for twice kube-apiserver's interval.
     ///
     /// The message has no current size, because each new message is a new event.
     func noteMissingCompaction(_ findings: inout Findings) {
         let quota = record.applied.spec.storage.quota
         guard spec.settings.autoCompaction.mode == .disabled, seen.uncompactedFor >= .seconds(600),
-            seen.quotaAlarm == nil,
-            seen.serving.contains(where: { $0.probe.dbSizeInUse ?? 0 > quota.bytes / 2 })
+            seen.quotaAlarm == nil
         else { return }
+        let probes = seen.serving.map(\.probe)
+        let fullness: String
+        if probes.contains(where: { $0.dbSizeInUse ?? 0 > quota.bytes / 2 }) {
+            fullness = "the database uses over half of its \(quota) quota"
+        } else if probes.compactMap(\.index).contains(where: {
+            $0.bytes > $0.limit / 2 && $0.isFilledByHistory
+        }) {
+            fullness = "the index of keys and revisions uses over half of its memory"
+        } else {
+            return
+        }
         let message =
-            "the database uses over half of its \(quota) quota, and automatic compaction is off: "
+            "\(fullness), and automatic compaction is off: "
             + "unless a client compacts the history, set spec.settings.autoCompaction.mode to "
             + "Periodic; `usage` shows how much is history"
         findings.note(.advice, .compactionDisabled, message)
     }
 
-    /// Clears NOSPACE: compacts, defragments each member, and disarms the alarm once every database
-    /// is well below its quota.
+    /// Clears NOSPACE: compacts, defragments each member that needs it, and disarms the alarm once
+    /// every database is well below its quota.
     func clearQuotaAlarm(_ findings: inout Findings) -> [Proposal] {
         let alarms = seen.alarms.filter { $0.kind == .noSpace }
         guard !alarms.isEmpty, let list, voters.hasQuorum else { return [] }
@@ -51,11 +61,12 @@ extension ClusterView {
             findings.note(.degraded, .diskPressure, message)
             return []
         }
-        guard let full = healthy.first(where: { Double($0.probe.dbSize ?? 0) >= limit }) else {
+        guard let full = healthy.first(where: { Double($0.probe.sizeForQuota ?? 0) >= limit })
+        else {
             return [.act(.disarm(alarms), because: "every member is below its quota again")]
         }
-        let why =
-            "\(full.name) is still near or over its quota after compaction and defragmentation"
+        let steps = full.probe.reclaimsSpace ? "compaction" : "compaction and defragmentation"
+        let why = "\(full.name) is still near or over its quota after \(steps)"
         // Under the alarm only deletes succeed, so a newer revision has freed something.
         if elapsed(since: compaction.at) >= compactionInterval,
             seen.serving.contains(where: { $0.probe.revision ?? 0 > compaction.revision })
@@ -88,6 +99,7 @@ extension ClusterView {
     /// Only the embedded engine reports its used space promptly. bbolt frees pages two commits
     /// after a compaction, and a full database commits nothing.
     private func mayShrink(_ member: MemberView, below limit: Double) -> Bool {
+        if member.probe.reclaimsSpace { return false }
         let isEmbedded = member.record.launch?.isEmbedded ?? record.applied.spec.isEmbedded
         return !isEmbedded || Double(member.probe.dbSizeInUse ?? 0) < limit
     }
@@ -96,7 +108,7 @@ extension ClusterView {
     private func isFarBelow(_ limit: Double) -> Bool {
         let request = record.applied.spec.settings.maxRequestBytes.bytes
         return seen.serving.allSatisfy { member in
-            member.probe.dbSize.map { Double($0 + 2 * request) < limit } ?? false
+            member.probe.sizeForQuota.map { Double($0 + 2 * request) < limit } ?? false
         }
     }
 }
