@@ -169,6 +169,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="EtcdQuotaNearlyFull",namespace="n",cluster="c"}', value: 1}
 
+  - name: unused space counts against the quota only of members that do not give it back
+    interval: 1m
+    input_series:
+      - *operator
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd-member",cluster="c"}', values: 150x12}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd-member",cluster="c"}', values: 70x12}
+      - {series: 'etcd_mvcc_index_size_in_bytes{job="etcd-member",cluster="c"}', values: 1x12}
+      - {series: 'etcd_server_quota_backend_bytes{job="etcd-member",cluster="c"}', values: 100x12}
+      - {series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd-member",cluster="d"}', values: 90x12}
+      - {series: 'etcd_mvcc_db_total_size_in_use_in_bytes{job="etcd-member",cluster="d"}', values: 70x12}
+      - {series: 'etcd_server_quota_backend_bytes{job="etcd-member",cluster="d"}', values: 100x12}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="EtcdQuotaNearlyFull",cluster="d"}', value: 1}
+
   - name: the NOSPACE alarm persists
     interval: 1m
     input_series:

@@ -181,10 +181,15 @@ groups:
             {{ $value | humanizeDuration }} for its disk.
           runbook_url: Troubleshooting.md#a-disk-is-stalled
 
+      # A member that reports its index counts only the bytes in use against its quota.
       - alert: EtcdQuotaNearlyFull
         expr: |
           max by (site, namespace, cluster) (
-            etcd_mvcc_db_total_size_in_bytes{job=~"etcd-member.*"}
+            (
+              etcd_mvcc_db_total_size_in_use_in_bytes{job=~"etcd-member.*"}
+                and etcd_mvcc_index_size_in_bytes
+              or etcd_mvcc_db_total_size_in_bytes{job=~"etcd-member.*"}
+            )
             / (etcd_server_quota_backend_bytes > 0)
           ) > 0.8
         for: 10m

@@ -14,8 +14,6 @@ spec:
     # priorityClassName: etcd  # Once an administrator has created that PriorityClass.
   settings:
     autoCompaction: {mode: Periodic, retention: 1h}
-  maintenance:
-    defragment: {schedule: "30 4 * * SUN"}
   backup:
     verify: {schedule: "@daily"}
     store:
