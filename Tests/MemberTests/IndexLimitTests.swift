@@ -16,6 +16,11 @@ import Testing
 
     private func put(_ key: String) throws { try lone.propose { $0.put.key = Data(key.utf8) } }
 
+    private func compact() throws {
+        let revision = keyspace.revision
+        try lone.propose { $0.compaction.revision = revision }
+    }
+
     private func fill(_ key: (Int) -> String) {
         #expect(throws: EtcdError.indexFull) { for number in 0..<200 { try put(key(number)) } }
     }
@@ -27,8 +32,7 @@ import Testing
         lone.tick(30)
         #expect(throws: EtcdError.indexFull) { try put("busy") }
         try lone.grant(1, ttl: 60)
-        let revision = keyspace.revision
-        try lone.propose { $0.compaction.revision = revision }
+        try compact()
         #expect(keyspace.indexHistoryBytes == 0)
         try put("busy")
     }
@@ -36,12 +40,17 @@ import Testing
     @Test func `keys fill the index, and deleted ones count as history`() throws {
         fill { "key-\($0)" }
         #expect(keyspace.indexHistoryBytes == 0)
+        try compact()
+        #expect(throws: EtcdError.indexFull) { try put("another") }
         try lone.propose {
             ($0.deleteRange.key, $0.deleteRange.rangeEnd) = (Data("k".utf8), Data("l".utf8))
         }
         #expect(keyspace.keyCount == 0 && keyspace.indexHistoryBytes == keyspace.indexBytes)
-        let revision = keyspace.revision
-        try lone.propose { $0.compaction.revision = revision }
+        try compact()
         try put("another")
+        #expect(throws: EtcdError.indexFull) { try put("a third") }
+        try compact()
+        try put("a third")
+        try put("a fourth")
     }
 }

@@ -16,14 +16,19 @@ import Testing
         }
     }
 
-    @Test(arguments: [(799, 799, false), (800, 200, true), (800, 199, false), (1200, 900, true)])
+    @Test(
+        arguments: [
+            (799, 799, nil), (800, 200, 200), (800, 199, nil), (1200, 900, 300), (1010, 11, 300),
+            (1010, 10, nil),
+        ] as [(Int64, Int64, Int64?)]
+    )
     func `the history is compacted only if it fills the index`(
         bytes: Int64,
         history: Int64,
-        isDue: Bool
+        target: Int64?
     ) {
         let steps = plan(cluster(bytes: bytes, history: history)).steps
-        #expect(steps == (isDue ? [.compactHistory(to: 200)] : []))
+        #expect(steps == (target.map { [.compactHistory(to: $0)] } ?? []))
     }
 
     @Test(

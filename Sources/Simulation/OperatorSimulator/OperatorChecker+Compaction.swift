@@ -22,7 +22,8 @@ extension OperatorChecker {
     }
 
     /// Only a database near its quota is compacted, once a minute for each operator process. The
-    /// newer half of its history stays, and so does what a working delta log has yet to save.
+    /// newer half of its history stays while puts work, and so does what a working delta log has
+    /// yet to save.
     private func checkHistoryCompaction(_ plan: Plan, _ seen: Observation) {
         guard case .compactHistory(let revision)? = plan.steps.first,
             case .read(let record) = seen.record, let id = UInt64(record.clusterID, radix: 16)
@@ -40,7 +41,8 @@ extension OperatorChecker {
         lastCompaction = (run, record.uid, now)
         let oldest = max(world.compactRevisions[id] ?? 1, record.origin?.firstRevision ?? 1)
         let newest = seen.serving.compactMap(\.probe.revision).max() ?? 0
-        if revision - oldest > newest - revision {
+        let refusesPuts = seen.serving.contains { $0.probe.index?.isFull == true }
+        if revision - oldest > newest - revision, !refusesPuts {
             report(Self.compaction, "revision \(revision) is late in \(oldest)...\(newest)")
         }
         guard let site = world.site, site.spec.isContinuous,

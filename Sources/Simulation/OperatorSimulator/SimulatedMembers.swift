@@ -106,8 +106,9 @@ final class SimulatedMembers: Members, @unchecked Sendable {  // because one thr
         let isLarge = replica.isLearner && world.options.hasLargeLearners
         probe.dbSizeInUse = isLarge ? OperatorWorld.sizeOfLargeLearner : used
         if world.options.reclaimsSpace, !isLarge {
-            // The index's limit stands for the quota.
-            probe.index = Probe.Index(bytes: used, historyBytes: used / 2, limit: 8 << 30)
+            // The index's limit stands for the quota. Some members have less, and get full.
+            let limit = replica.id.isMultiple(of: 4) ? OperatorWorld.sizeNearQuota : 8 << 30
+            probe.index = Probe.Index(bytes: used, historyBytes: used / 2, limit: limit)
             let isFull = world.sizes[process.data] != nil && !world.isCompacted
             probe.dbSizeInUse = isFull ? probe.dbSize : OperatorWorld.usualSize
         }

@@ -55,9 +55,7 @@ extension Member {
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
         }
-        if case .keys = request.content, keyspace.indexBytes >= configuration.limits.indexBytes,
-            Quota.cost(of: request) > 0
-        {
+        if case .keys = request.content, isIndexFull, Quota.cost(of: request) > 0 {
             return reply(.failure(.indexFull))
         }
         let data = request.data

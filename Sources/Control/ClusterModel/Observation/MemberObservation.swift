@@ -287,8 +287,12 @@ package struct Probe: Hashable, Sendable {
 
         package var isNearLimit: Bool { bytes >= limit / 100 * ClusterView.compactionPercent }
 
-        /// With less, a compaction would cost the history and bring little.
-        package var isFilledByHistory: Bool { historyBytes >= bytes / 4 }
+        package var isFull: Bool { bytes >= limit }
+
+        /// Whether a compaction frees enough to be worth the history, or lets puts pass again.
+        package var isFilledByHistory: Bool {
+            historyBytes >= bytes / 4 || (isFull && bytes - historyBytes < limit)
+        }
     }
 
     package var verdict: Verdict

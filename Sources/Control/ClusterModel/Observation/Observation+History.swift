@@ -20,7 +20,7 @@ extension ClusterView {
             seen.alarms.isEmpty, !seen.suspectsCorruption,
             seen.historyCompactedAt.map({ elapsed(since: $0) >= .seconds(60) }) ?? true
         else { return false }
-        return isNearQuota || isHistoryNearMemoryLimit
+        return isNearQuota || !indexesToCompact.isEmpty
     }
 
     /// A learner may yet be removed for its size, which should cost no history.
@@ -38,7 +38,8 @@ extension ClusterView {
         }
     }
 
-    private var isHistoryNearMemoryLimit: Bool {
-        servingVoters.compactMap(\.probe.index).contains { $0.isNearLimit && $0.isFilledByHistory }
+    /// The voters' indexes that are near their limit because of the history.
+    package var indexesToCompact: [Probe.Index] {
+        servingVoters.compactMap(\.probe.index).filter { $0.isNearLimit && $0.isFilledByHistory }
     }
 }

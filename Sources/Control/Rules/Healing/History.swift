@@ -3,13 +3,15 @@ import ClusterModel
 
 extension ClusterView {
     /// Compacts the older half of the history of a database that is near its quota or its memory
-    /// limit. Later writes reuse the freed pages, so no member needs to be defragmented.
+    /// limit. Later writes reuse the freed pages, so no member needs to be defragmented. Once puts
+    /// are refused, all of it goes, as under NOSPACE: what fills the index may be a last deletion.
     func compactHistory() -> [Proposal] {
         guard isHistoryCompactionDue, let oldest = seen.oldestRevision,
             let newest = seen.serving.filter({ !$0.probe.isLearner }).compactMap(\.probe.revision)
                 .max()
         else { return [] }
-        var target = oldest + (newest - oldest) / 2
+        let isFull = indexesToCompact.contains(where: \.isFull)
+        var target = isFull ? newest : oldest + (newest - oldest) / 2
         if let needed = revisionForDeltaLog(beyond: oldest) { target = min(target, needed) }
         guard target > oldest else { return [] }
         let quota = record.applied.spec.storage.quota

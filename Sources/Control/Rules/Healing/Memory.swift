@@ -14,7 +14,7 @@ extension ClusterView {
                 index.isFilledByHistory
                 ? "set spec.settings.autoCompaction to keep less history, or \(more)"
                 : "delete keys, or \(more)"
-            if index.bytes >= index.limit {
+            if index.isFull {
                 let message =
                     "\(member.name) refuses puts, because the index of its keys and revisions "
                     + "fills its memory: \(advice)"
