@@ -9,8 +9,13 @@ package struct IndexSize: Equatable, Sendable {
     /// Arrays grow by doubling, so the figures allow for half as much again as the entries take.
     private static let bytesPerKey = 80
     private static let bytesPerRevision = 24
+    /// The header of the array that a key gets with its second revision.
+    private static let bytesPerHistory = 32
 
-    package var bytes: Int { bytes(ofKeys: keys) + olderRevisions * Self.bytesPerRevision }
+    package var bytes: Int {
+        bytes(ofKeys: keys) + olderRevisions * Self.bytesPerRevision
+            + min(keys, olderRevisions) * Self.bytesPerHistory
+    }
 
     /// What a compaction of the whole history would leave.
     func bytes(ofKeys count: Int) -> Int {
