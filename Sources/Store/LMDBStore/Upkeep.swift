@@ -41,8 +41,9 @@ final class Upkeep: @unchecked Sendable {
             (isDefragmenting, pause) = (true, 0)
             job = Reclaiming(thoroughIn: writer.manifest).map(Job.values)
         }
-        // More than the batch adds, so that the work keeps up.
-        let budget = (isDefragmenting ? ValueFile.capacity : 4 << 20) + 4 * batch.byteCount
+        // Moving as much as the batch adds keeps up once half of the values are dead. More could
+        // slow the commit, which would enlarge the next batch, and so on until writes stall.
+        let budget = (isDefragmenting ? ValueFile.capacity : 4 << 20) + batch.byteCount
         if try attempt({ () throws(BackendError) in try prepare(batch, writer, budget) }) {
             try adoptCopy(writer)
         }
