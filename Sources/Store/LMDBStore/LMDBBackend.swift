@@ -207,7 +207,8 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     private func measure() throws(BackendError) {
         let manifest = try unsafe reader.checkOpen().manifest(in: reader.transaction)
         valueBytes = Int64(manifest.valueBytes)
-        sizeInUse = Int64(manifest.rowBytes + manifest.liveValueBytes)
+        // With LMDB's header, so that an empty database has a size too, as etcd's does.
+        sizeInUse = Int64((8 << 10) + manifest.rowBytes + manifest.liveValueBytes)
     }
 
     package var upkeep: UpkeepState { work.shared.withLock { $0.state } }

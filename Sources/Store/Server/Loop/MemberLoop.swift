@@ -68,7 +68,7 @@ final class MemberLoop {
     /// Limits the concurrent snapshots for clients.
     let snapshotFiles = ViewSlots()
     var compactionHashes = CompactionHashes()
-    /// The first caller's run is in progress. Each gets its own, since they asked at different times.
+    /// The first caller's run is in progress. Each gets its own, as they asked at different times.
     var defragmentations: [(Result<Void, EtcdError>) -> Void] = []
     /// When the backend was asked for the present run.
     var defragmentingSince: NIODeadline?
