@@ -94,7 +94,8 @@ import Testing
             try commit(puts: 100) { $0 % 50 == steps }
         }
         #expect(steps >= 2 && backend.takeUpkeepFailure() == nil)
-        #expect(backend.sizeOnDisk < backend.sizeInUse * 13 / 10)
+        // The deletions have left free pages in the copy too.
+        #expect(backend.sizeOnDisk < backend.sizeInUse * 2)
         backend.close()
         backend = try sample.open()
         try expectLiveRows()

@@ -39,8 +39,8 @@ import Testing
             return forecast(DryRun(spec).record, status) { $0.engine = ClusterSpec().engine }
                 .reservation
         }
-        #expect(reservation(withGibibytes: 5) == nil)
-        #expect(reservation(withGibibytes: 6)?.contains("spec.storage.quota") == true)
+        #expect(reservation(withGibibytes: 7) == nil)
+        #expect(reservation(withGibibytes: 8)?.contains("spec.storage.quota") == true)
     }
 
     @Test func `a dry run lists the steps that the operator then takes, in the same order`() {

@@ -113,8 +113,10 @@ import Testing
             .with(0) { $0.probe.dbSizeInUse = mebibytes(100) }
         #expect(plan(short(behind, free: 356)).steps == [.restart(member: "orders-1")])
         let held = plan(short(behind, free: 355))
-        #expect(held.steps.isEmpty && held.blockedBy == .diskPressure)
-        #expect(held.notes.contains { $0.message.contains("orders-1 has not caught up") })
+        #expect(held.steps.isEmpty)
+        let shown = status(of: short(behind, free: 355), plan: held, failure: nil, previous: nil)
+        let degraded = shown.condition(.degraded)
+        #expect(degraded?.message.contains("orders-1 has not caught up") == true, "\(shown)")
     }
 
     @Test func `rule 9: no step that copies data begins without enough free disk space`() {

@@ -238,7 +238,8 @@ extension RunningMembers {
 
         private static let ownFamilies = [
             "etcd_disk_pending_sync_age_seconds", "etcd_server_log_lines_dropped_total",
-            "etcd_server_slow_disk_leader_transfers_total",
+            "etcd_server_slow_disk_leader_transfers_total", "etcd_mvcc_index_size_in_bytes",
+            "etcd_mvcc_index_limit_in_bytes",
         ]
 
         /// Prefixes of families that etcd 3.5.1 exports only after a failure or a snapshot, of one
