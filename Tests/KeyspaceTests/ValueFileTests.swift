@@ -27,7 +27,8 @@ import Testing
 
     /// Less the size of the rows.
     private func deadBytes() throws -> Int64 {
-        try sample.valueFiles().reduce(-backend.sizeInUse) {
+        let header: Int64 = 8 << 10
+        return try sample.valueFiles().reduce(header - backend.sizeInUse) {
             try $0 + (disk.status("\(sample.path)/\($1)")?.size ?? 0)
         }
     }
