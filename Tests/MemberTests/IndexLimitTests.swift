@@ -2,9 +2,10 @@ import EtcdProto
 import Foundation
 import Keyspace
 import Member
+import SwiftProtobuf
 import Testing
 
-/// A member whose index is full refuses puts, and nothing else.
+/// A member whose index is full refuses puts, and deletions that would get it killed.
 @Suite struct IndexLimitTests {
     private let lone: LoneMember
     private var keyspace: Keyspace { lone.member.keyspace }
@@ -37,20 +38,38 @@ import Testing
         try put("busy")
     }
 
-    @Test func `keys fill the index, and deleted ones count as history`() throws {
+    private func delete(_ key: String, _ end: String = "") throws {
+        try lone.propose {
+            ($0.deleteRange.key, $0.deleteRange.rangeEnd) = (Data(key.utf8), Data(end.utf8))
+        }
+    }
+
+    @Test func `keys fill the index, until the last deletion is compacted`() throws {
         fill { "key-\($0)" }
         #expect(keyspace.indexHistoryBytes == 0)
         try compact()
         #expect(throws: EtcdError.indexFull) { try put("another") }
-        try lone.propose {
-            ($0.deleteRange.key, $0.deleteRange.rangeEnd) = (Data("k".utf8), Data("l".utf8))
+        try delete("key-0")
+        try compact()
+        #expect(keyspace.indexBytes > 4_000)
+        try put("a")
+        #expect(throws: EtcdError.indexFull) { try put("b") }
+        for number in 1...3 { try delete("key-\(number)") }
+        try compact()
+        try put("b")
+        try put("b")
+    }
+
+    @Test func `a deletion that does not fit the memory is refused, and a smaller one passes`()
+        throws
+    {
+        for number in 10..<30 { try put("key-\(number)") }
+        #expect(throws: EtcdError.deletionTooLarge) { try delete("k", "l") }
+        #expect(throws: EtcdError.deletionTooLarge) {
+            let range = DeleteRangeRequest.with { ($0.key, $0.rangeEnd) = (Data([0]), Data([0])) }
+            try lone.propose { $0.txn.failure = [.with { $0.requestDeleteRange = range }] }
         }
-        #expect(keyspace.keyCount == 0 && keyspace.indexHistoryBytes == keyspace.indexBytes)
-        try compact()
-        try put("another")
-        #expect(throws: EtcdError.indexFull) { try put("a third") }
-        try compact()
-        try put("a third")
-        try put("a fourth")
+        try delete("key-10", "key-14")
+        #expect(keyspace.keyCount == 16)
     }
 }

@@ -246,6 +246,12 @@ extension EtcdError {
             + "keys, or give the member more memory"
     )
 
+    package static let deletionTooLarge = EtcdError(
+        Code.resourceExhausted,
+        "the range has too many keys to delete in this member's memory; delete smaller ranges and "
+            + "compact in between, or give the member more memory"
+    )
+
     /// A log command that this version does not support. It changes nothing.
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")

@@ -27,13 +27,6 @@ extension Member {
     /// What the quota counts. Unused space is not among it, since that comes back by itself.
     var spaceTaken: Int64 { backend.sizeInUse + Int64(keyspace.pendingBytes) }
 
-    /// A compaction keeps the deletions of its own revision. If that is the last, a put must pass,
-    /// or no later compaction could free them.
-    var isIndexFull: Bool {
-        keyspace.indexBytes >= configuration.limits.indexBytes
-            && (keyspace.compactRevision < keyspace.revision || keyspace.indexHistoryBytes == 0)
-    }
-
     /// Whether `result` is a quota failure that calls for a NOSPACE alarm. Each voter, leader or
     /// not, checks its own size. Any member's alarm blocks all writes, so a second one is not
     /// needed. Unlike in etcd, a learner raises none: it may yet be removed for its size.

@@ -55,9 +55,7 @@ extension Member {
         guard quota.allows(request, size: spaceTaken) else {
             return raiseSpaceAlarm { reply(.failure(.noSpace)) }
         }
-        if case .keys = request.content, isIndexFull, Quota.cost(of: request) > 0 {
-            return reply(.failure(.indexFull))
-        }
+        if let error = lackOfMemory(for: request) { return reply(.failure(error)) }
         let data = request.data
         guard data.count <= configuration.maxRequestBytes else {
             return reply(.failure(.requestTooLarge))

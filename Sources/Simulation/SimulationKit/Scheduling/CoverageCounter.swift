@@ -53,7 +53,7 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case proposalHeld
     /// A proposal failed before its timeout because its leader was replaced.
     case proposalStranded
-    /// A member refused a put because its index was full.
+    /// A member refused a put or a deletion because its index was full.
     case proposalLackedMemory
     /// A backend got an empty batch, to give space back.
     case committedForUpkeep

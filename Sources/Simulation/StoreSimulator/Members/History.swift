@@ -144,7 +144,7 @@ package final class History {
     private static func hadNoEffect(_ error: EtcdError) -> Bool {
         [
             .tooManyRequests, .requestTooLarge, .compacted, .futureRev, .notSupportedForLearner,
-            World.sentAway, .indexFull,
+            World.sentAway, .indexFull, .deletionTooLarge,
         ].contains(error)
     }
 }

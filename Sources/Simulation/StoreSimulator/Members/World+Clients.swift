@@ -105,7 +105,11 @@ extension World {
                 if case .success(.put(let put)) = result {
                     writeLog.acknowledged.append(put.header.revision)
                 }
-                if case .failure(.indexFull) = result { stage.count(.proposalLackedMemory) }
+                if case .failure(let error) = result,
+                    [.indexFull, .deletionTooLarge].contains(error)
+                {
+                    stage.count(.proposalLackedMemory)
+                }
                 conclude(token, index, result.map { Operation.Response($0, to: request) })
             }
         }

@@ -61,3 +61,19 @@ final class RangeDeletion: SlicedCommand {
         return response
     }
 }
+
+extension Keyspace {
+    /// Counts no deletions of single keys, which the size of a request limits.
+    package func mostKeysInRanges(deletedBy request: KeyRequest) -> Int {
+        func sum(_ operations: [KeyRequest]) -> Int {
+            operations.reduce(0) { $0 + mostKeysInRanges(deletedBy: $1) }
+        }
+        switch request {
+        case .delete(let deletion) where !deletion.rangeEnd.isEmpty:
+            let range = KeyRange(key: deletion.key.span, rangeEnd: deletion.rangeEnd.span)
+            return index.liveCount(range)
+        case .txn(let txn): return min(keyCount, max(sum(txn.success), sum(txn.failure)))
+        default: return 0
+        }
+    }
+}

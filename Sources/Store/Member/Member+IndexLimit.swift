@@ -1,0 +1,29 @@
+import Keyspace
+
+/// Refuses to propose what would get the member killed. An entry is applied whatever it takes, and
+/// again after each kill, so that is too late.
+extension Member {
+    /// The memory that a deletion takes for each key until it is committed.
+    private static let bytesPerDeletedKey = 400
+
+    func lackOfMemory(for request: LogRequest) -> EtcdError? {
+        guard case .keys(let keys) = request.content else { return nil }
+        if isIndexFull, Quota.cost(of: request) > 0 { return .indexFull }
+        let count = keyspace.mostKeysInRanges(deletedBy: keys)
+        return count > 0 && count > deletableKeys ? .deletionTooLarge : nil
+    }
+
+    /// A compaction keeps the deletions of its own revision. If that is the last, a put must pass,
+    /// or no later compaction could free them.
+    private var isIndexFull: Bool {
+        keyspace.indexBytes >= configuration.limits.indexBytes
+            && (keyspace.compactRevision < keyspace.revision || keyspace.indexHistoryBytes == 0)
+    }
+
+    /// Deletions may exceed the limit by an eighth, so that they can relieve a full index.
+    private var deletableKeys: Int {
+        let limit = configuration.limits.indexBytes
+        return (limit - keyspace.indexBytes) / Self.bytesPerDeletedKey
+            + limit / 8 / Self.bytesPerDeletedKey
+    }
+}
