@@ -69,7 +69,7 @@ import Testing
             let range = DeleteRangeRequest.with { ($0.key, $0.rangeEnd) = (Data([0]), Data([0])) }
             try lone.propose { $0.txn.failure = [.with { $0.requestDeleteRange = range }] }
         }
-        try delete("key-10", "key-14")
-        #expect(keyspace.keyCount == 16)
+        try delete("key-10", "key-12")
+        #expect(keyspace.keyCount == 18)
     }
 }

@@ -3,8 +3,8 @@ import Keyspace
 /// Refuses to propose what would get the member killed. An entry is applied whatever it takes, and
 /// again after each kill, so that is too late.
 extension Member {
-    /// The memory that a deletion takes for each key until it is committed.
-    private static let bytesPerDeletedKey = 400
+    /// Twice what a deletion takes for each key, because it cannot use all that a compaction frees.
+    private static let bytesPerDeletedKey = 800
 
     func lackOfMemory(for request: LogRequest) -> EtcdError? {
         guard case .keys(let keys) = request.content else { return nil }

@@ -8,7 +8,8 @@ package struct IndexSize: Equatable, Sendable {
 
     /// Arrays grow by doubling, so the figures allow for half as much again as the entries take.
     private static let bytesPerKey = 80
-    private static let bytesPerRevision = 24
+    /// Includes the copy that a compaction makes, which must fit when the index is full.
+    private static let bytesPerRevision = 44
     /// The header of the array that a key gets with its second revision.
     private static let bytesPerHistory = 32
 
