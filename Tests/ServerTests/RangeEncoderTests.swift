@@ -107,6 +107,10 @@ import Testing
             let key = "k\(10 + random.below(70))"
             let encoder = try encoder(request) { put(key, size: 3) }
             var outcome = encoder.start(keyspace, bytes: random.pick([1, 20_000, .max]))
+            if outcome == nil, random.chance(0.5) {
+                #expect(encoder.detach(from: keyspace))
+                outcome = try encoder.start(from: backend.openView(), bytes: 1_000)
+            }
             if outcome == nil {
                 put(key, size: 4)
                 if random.chance(0.2) { try commit() }

@@ -20,6 +20,7 @@ package struct RangeRecords: Sendable {
     /// Not zero once more values would have to be held than the keyspace allows. The read then
     /// ends without passing any record.
     package private(set) var abandonedBytes = 0
+    package private(set) var hasRead = false
     private var pending: PendingWrites?
 
     /// Takes the scan's selection, which would be copied at its first change if both had it.
@@ -97,19 +98,25 @@ package struct RangeRecords: Sendable {
         return true
     }
 
-    /// Reads the remaining records on any thread.
+    /// Like `read`, on any thread. If records are left, `detach` must be called again.
     package mutating func readRest(
         from view: any BackendView,
+        bytes: Int = .max,
         _ body: RecordParts
-    ) throws(BackendError) {
-        guard let pending else { fatalError("the range was not detached from its keyspace") }
+    ) throws(BackendError) -> Bool {
+        guard let pending = pending.take() else {
+            fatalError("the range was not detached from its keyspace")
+        }
+        var bytesLeft = bytes
         while let version = nextVersion() {
+            guard bytesLeft > 0 else { return false }
             if passIndexed(to: body) != nil { continue }
             try pending.withRecord(version, needsValue: needsNextValue, orFrom: view) {
+                bytesLeft -= $0.count
                 take($0, $1, body)
             }
         }
-        self.pending = nil
+        return true
     }
 
     /// The version that `take` or `passIndexed` consumes next; nil at the end.
@@ -126,10 +133,12 @@ package struct RangeRecords: Sendable {
     private mutating func passIndexed(to body: RecordParts) -> Int? {
         guard let size = indexed?.pass(unread.startIndex, to: body) else { return nil }
         unread.removeFirst()
+        hasRead = true
         return size
     }
 
     private mutating func take(_ record: Span<UInt8>, _ fields: RecordFields, _ body: RecordParts) {
+        hasRead = true
         if unread.popFirst() != nil {
             return fields.split(record, omittingValue: omitsValues, body)
         }

@@ -50,11 +50,22 @@ package final class RangeEncoder: @unchecked Sendable {  // one thread at a time
     /// See `RangeRecords.detach`.
     package func detach(from keyspace: Keyspace) -> Bool { records.detach(from: keyspace) }
 
+    /// Like `start`, on any thread.
+    package func start(from view: any BackendView, bytes: Int) throws(BackendError) -> Outcome? {
+        let isFinished = try records.readRest(from: view, bytes: bytes) {
+            message.append($0, $1, expectedRecords: expectedRecords)
+        }
+        return isFinished ? outcome() : nil
+    }
+
+    /// Whether the estimates rest on any record. `start` reads none that could wait for the disk.
+    var hasRead: Bool { records.hasRead }
+
     /// Encodes the remaining records on any thread.
     package func finish(from view: any BackendView) throws(BackendError) -> Outcome {
         // Growing by steps would leave a freed copy of each size behind.
         message.reserve(estimatedSize + estimatedSize / 8)
-        try records.readRest(from: view) {
+        _ = try records.readRest(from: view) {
             message.append($0, $1, expectedRecords: expectedRecords)
         }
         return outcome()

@@ -155,13 +155,17 @@ final class RangeReadCall {
             threads.release()
             return begin()
         }
-        let finish = { @Sendable (view: any BackendView) throws(BackendError) in
-            try encoder.finish(from: view)
+        // Without a sample, the reservation is a guess, and is made again after the first records.
+        let read = {
+            @Sendable (view: any BackendView) throws(BackendError) -> RangeEncoder.Outcome? in
+            if encoder.hasRead { return try encoder.finish(from: view) }
+            return try encoder.start(from: view, bytes: LargeResponses.threshold)
         }
-        calls.loop.readView(on: threads.pool, finish) { result in
+        calls.loop.readView(on: threads.pool, read) { result in
             threads.release()
             switch result {
-            case .success(let outcome): self.respond(outcome)
+            case .success(let outcome?): self.respond(outcome)
+            case .success(nil): self.queue(encoder, for: threads)
             case .failure(let error): self.fail(error)
             }
         }
@@ -173,6 +177,9 @@ final class RangeReadCall {
         guard transaction.add(message) else { return fail(.responseTooLarge) }
         // The last range is sent at once, so that it is counted before another read starts.
         guard transaction.nextRange != nil else { return send(transaction.message) }
+        if transaction.size > LargeResponses.threshold {
+            reservation = calls.largeResponses.budget.reserve(transaction.size * expansion)
+        }
         calls.loop.perform { self.continueWalk() }
     }
 
