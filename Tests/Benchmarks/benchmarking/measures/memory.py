@@ -37,8 +37,7 @@ OPERATIONS = {
     "gets": [field(RANGE, key) for key in KEYS],
     "range": [field(RANGE, DATA)],
     "sort by value": [field(RANGE, DATA + BY_VALUE)],
-    # With ignore_value, so that each client gets large values back.
-    "puts with prev_kv": [field(PUT, key + field(4, 1) + field(5, 1)) for key in KEYS],
+    "puts with prev_kv": [field(PUT, key + field(4, 1)) for key in KEYS],
     "deletes with prev_kv": [field(DELETE, key + field(3, 1)) for key in KEYS],
     "range deletion with prev_kv": [field(DELETE, DATA + field(3, 1))],
 }
