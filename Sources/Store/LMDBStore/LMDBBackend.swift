@@ -127,7 +127,7 @@ package final class LMDBBackend: Backend, @unchecked Sendable {  // LMDB does it
     package func putBackDeletedFiles() throws(BackendError) -> [String] {
         let writer = try checkOpen("look for deleted files")
         if writer.environment.isInPlace { return try writer.putBackValueFiles() }
-        // Somebody has put a copy in place of `rows.mdb`. It looks intact, but gets no commits.
+        // `rows.mdb` was replaced by a copy, which is stale because commits go to the open file.
         guard directory.isInPlace,
             try folder.onDisk({ () throws(DiskError) in try folder.disk.status(folder.rows) })
                 != nil

@@ -62,7 +62,7 @@ final class Upkeep: @unchecked Sendable {
         if case .rows = job.take() { try? CompactCopy.discard(in: folder) }
     }
 
-    /// Writes `rows.mdb` anew, with no commit in between.
+    /// Rewrites `rows.mdb` in one go, while commits wait.
     func copyRowsAtOnce(_ writer: Writer) throws(BackendError) {
         cancel()
         defer { cancel() }

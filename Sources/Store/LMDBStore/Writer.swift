@@ -22,8 +22,8 @@ final class Writer: @unchecked Sendable {  // one thread at a time
     private(set) var manifest: Manifest
     private let values: ValueWriter
     private var needsReset = true
-    /// Files that have lost their names. Whoever lets go of one last waits until the disk has freed
-    /// it, and that must not be the owner, whose view has them until after the commit.
+    /// Unlinked files. The last close blocks until the disk has freed them, so they are kept here
+    /// until the owner has renewed its view, and then closed on another thread.
     private var retired: [any Sendable] = []
 
     var holdsRetiredFiles: Bool { !retired.isEmpty }
