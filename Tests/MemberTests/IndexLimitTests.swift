@@ -72,4 +72,20 @@ import Testing
         try delete("key-10", "key-12")
         #expect(keyspace.keyCount == 18)
     }
+
+    @Test func `a transaction may write only as much again as may wait`() throws {
+        let lone = try LoneMember { ($0.limits.waitingBytes, $0.maxRequestBytes) = (2_500, 2_000) }
+        lone.tick(30)
+        let keys = ["a", "b", "c"].map { Data($0.utf8) }
+        for key in keys {
+            try lone.propose { ($0.put.key, $0.put.value) = (key, Data(count: 999)) }
+        }
+        let puts = keys.map { key in
+            RequestOp.with { ($0.requestPut.key, $0.requestPut.ignoreValue) = (key, true) }
+        }
+        #expect(throws: EtcdError.rewriteTooLarge) { try lone.propose { $0.txn.success = puts } }
+        #expect(lone.member.keyspace.revision == 4)
+        try lone.propose { ($0.txn.success, $0.txn.failure) = (Array(puts[1...]), [puts[0]]) }
+        #expect(lone.member.keyspace.revision == 5)
+    }
 }

@@ -252,6 +252,12 @@ extension EtcdError {
             + "compact in between, or give the member more memory"
     )
 
+    package static let rewriteTooLarge = EtcdError(
+        Code.resourceExhausted,
+        "the values that ignore_value keeps are too large for this member's memory; use several "
+            + "transactions, or give the member more memory"
+    )
+
     /// A log command that this version does not support. It changes nothing.
     package static func unsupported(_ command: String) -> EtcdError {
         EtcdError(Code.unimplemented, "\(command) is not supported")

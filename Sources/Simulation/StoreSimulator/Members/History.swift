@@ -144,7 +144,7 @@ package final class History {
     private static func hadNoEffect(_ error: EtcdError) -> Bool {
         [
             .tooManyRequests, .requestTooLarge, .compacted, .futureRev, .notSupportedForLearner,
-            World.sentAway, .indexFull, .deletionTooLarge,
+            World.sentAway, .indexFull, .deletionTooLarge, .rewriteTooLarge,
         ].contains(error)
     }
 }

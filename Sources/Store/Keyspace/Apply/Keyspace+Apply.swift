@@ -189,6 +189,22 @@ extension Keyspace {
         return response
     }
 
+    /// The size of the values that the request's puts would write again for `ignore_value`.
+    package func mostBytes(keptBy request: KeyRequest) -> Int {
+        func sum(_ operations: [KeyRequest]) -> Int {
+            operations.reduce(0) { $0 + mostBytes(keptBy: $1) }
+        }
+        switch request {
+        case .put(let put) where put.ignoreValue:
+            guard let version = previous(for: put, at: revision) else { return 0 }
+            var size = 0
+            withRecord(version) { _, fields in size = fields.value.count }
+            return size
+        case .txn(let txn): return max(sum(txn.success), sum(txn.failure))
+        default: return 0
+        }
+    }
+
     /// Deletes a key that exists.
     func delete(_ key: ArraySlice<UInt8>, _ transaction: inout Transaction) {
         let revision = transaction.next

@@ -38,6 +38,7 @@ OPERATIONS = {
     "range": [field(RANGE, DATA)],
     "sort by value": [field(RANGE, DATA + BY_VALUE)],
     "puts with prev_kv": [field(PUT, key + field(4, 1)) for key in KEYS],
+    "puts with ignore_value": [field(PUT, key + field(4, 1) + field(5, 1)) for key in KEYS],
     "deletes with prev_kv": [field(DELETE, key + field(3, 1)) for key in KEYS],
     "range deletion with prev_kv": [field(DELETE, DATA + field(3, 1))],
 }

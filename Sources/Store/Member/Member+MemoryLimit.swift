@@ -9,6 +9,9 @@ extension Member {
     func lackOfMemory(for request: LogRequest) -> EtcdError? {
         guard case .keys(let keys) = request.content else { return nil }
         if isIndexFull, Quota.cost(of: request) > 0 { return .indexFull }
+        if case .txn = keys, keyspace.mostBytes(keptBy: keys) > rewritableBytes {
+            return .rewriteTooLarge
+        }
         let count = keyspace.mostKeysInRanges(deletedBy: keys)
         return count > 0 && count > deletableKeys ? .deletionTooLarge : nil
     }
@@ -18,6 +21,10 @@ extension Member {
     private var isIndexFull: Bool {
         keyspace.indexBytes >= configuration.limits.indexBytes
             && (keyspace.compactRevision < keyspace.revision || keyspace.indexHistoryBytes == 0)
+    }
+
+    private var rewritableBytes: Int {
+        max(configuration.limits.waitingBytes, configuration.maxRequestBytes)
     }
 
     /// Deletions may exceed the limit by an eighth, so that they can relieve a full index.
