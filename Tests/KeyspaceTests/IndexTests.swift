@@ -67,7 +67,7 @@ import Testing
         var index = KeyIndex()
         let key = Array("often".utf8)
         for revision in 2..<2_000 as Range<Int64> { index.put(key.span, Revision(main: revision)) }
-        var dead = ObsoleteRows()
+        var dead = SortedRows()
         // However small the slice, so that the rest of a long history is copied only once.
         _ = index.compact(at: 1_990, from: [], limit: 1, into: &dead)
         #expect(dead.count == 1_988)
@@ -169,7 +169,7 @@ import Testing
         _ random: inout Generator
     ) throws {
         let revision = model.revision - Int64(random.below(40))
-        var dead = ObsoleteRows()
+        var dead = SortedRows()
         var next: [UInt8]? = []
         while let start = next {
             next = index.compact(

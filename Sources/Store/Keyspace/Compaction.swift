@@ -12,7 +12,7 @@ struct Compaction {
     let scheduledIn: UInt64
     /// The key to resume from; nil once the index is done.
     var next: [UInt8]? = []
-    var obsolete = ObsoleteRows()
+    var obsolete = SortedRows()
 }
 
 package enum CompactionProgress: Hashable, Sendable {

@@ -7,7 +7,7 @@ struct CompactionSlice {
     /// The key at which the next slice resumes; nil if this slice reached the end.
     private(set) var next: [UInt8]?
 
-    mutating func run(_ page: IndexPage, isFirst: Bool, _ dead: inout ObsoleteRows) {
+    mutating func run(_ page: IndexPage, isFirst: Bool, _ dead: inout SortedRows) {
         guard page.isLeaf else {
             let first = isFirst ? page.child(of: start.span) : 0
             var position = first
@@ -36,7 +36,7 @@ struct CompactionSlice {
     }
 
     /// Forgets the obsolete revisions of one key. True when none is left.
-    private mutating func compact(_ history: inout KeyHistory, _ dead: inout ObsoleteRows) -> Bool {
+    private mutating func compact(_ history: inout KeyHistory, _ dead: inout SortedRows) -> Bool {
         budget -= 1
         let (number, count) = (history.deadCount(at: revision), history.count)
         guard number > 0 else { return false }

@@ -7,8 +7,8 @@ package struct HashJob: Sendable {
     let compacted: Int64
     /// Whether it goes on to the end of every bucket, so that the backend checks all of them.
     let readsEverything: Bool
-    /// The rows at or below the compacted revision that are hashed, in any order.
-    let rows: [Revision]
+    /// The rows at or below the compacted revision that are hashed.
+    let rows: SortedRows
     /// Rows that the backend may still have, but that are deleted; in any order.
     let deleted: [RecordKey]
     /// Rows that the backend may not have yet: batches in order of revisions.
@@ -27,7 +27,7 @@ package struct HashJob: Sendable {
         _ scan: (_ body: (_ key: Span<UInt8>, _ value: Span<UInt8>) -> Bool) throws(BackendError)
             -> Void
     ) throws(BackendError) -> KeyspaceHash {
-        var counted = HashRowFilter(compacted, rows.sorted(), deleted.sorted())
+        var counted = HashRowFilter(compacted, rows, deleted.sorted())
         var checksum = CRC32C()
         var last: RecordKey?
         checksum.update(Array(Bucket.key.rawValue.utf8))
@@ -74,23 +74,24 @@ package struct KeyspaceHash: Hashable, Sendable {
 /// Decides which rows are hashed. Rows must be queried in ascending order.
 private struct HashRowFilter {
     private let compacted: Int64
-    /// Rows up to the compacted revision that count, in order.
-    private let rows: [Revision]
-    private var nextRow = 0
+    /// Rows up to the compacted revision that count, after `nextRow`.
+    private var rows: SortedRows
+    private var nextRow: Revision?
     private let deleted: [RecordKey]
     private var nextDeleted = 0
 
-    init(_ compacted: Int64, _ rows: [Revision], _ deleted: [RecordKey]) {
+    init(_ compacted: Int64, _ rows: SortedRows, _ deleted: [RecordKey]) {
         self.compacted = compacted
         self.rows = rows
         self.deleted = deleted
+        nextRow = self.rows.popFirst()?.revision
     }
 
     mutating func includes(_ row: RecordKey) -> Bool {
         while nextDeleted < deleted.count, deleted[nextDeleted] < row { nextDeleted += 1 }
         if nextDeleted < deleted.count, deleted[nextDeleted] == row { return false }
         guard row.revision.main <= compacted else { return true }
-        while nextRow < rows.count, rows[nextRow] < row.revision { nextRow += 1 }
-        return nextRow < rows.count && rows[nextRow] == row.revision && !row.isTombstone
+        while let next = nextRow, next < row.revision { nextRow = rows.popFirst()?.revision }
+        return nextRow == row.revision && !row.isTombstone
     }
 }

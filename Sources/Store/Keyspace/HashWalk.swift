@@ -12,10 +12,9 @@ package struct HashWalk {
     var isOfCompaction = false
     /// The key to resume from; nil when the walk has finished.
     var next: [UInt8]?
-    /// Versions at or below the compacted revision that are live at `revision` (`valid`) and at the
-    /// compacted revision (`surviving`).
-    private var valid: [Revision] = []
-    private var surviving: [Revision] = []
+    /// The versions at or below the compacted revision that are live at `revision`. As in etcd,
+    /// those that are live at the compacted revision count if no key is live at `revision`.
+    private var rows = SortedRows()
     private var isAnyValid = false
 
     /// - Parameter requested: The last revision to hash. 0 means the current one; a negative value
@@ -47,7 +46,7 @@ package struct HashWalk {
             revision: revision,
             compacted: compacted,
             readsEverything: !isOfCompaction,
-            rows: isAnyValid ? valid : surviving,
+            rows: rows,
             deleted: keyspace.pending.deletedRows,
             pending: keyspace.pending.records
         )
@@ -55,9 +54,10 @@ package struct HashWalk {
 
     private mutating func note(_ history: KeyHistory) {
         if let version = history.revision(at: revision) {
-            isAnyValid = true
-            if version.main <= compacted { valid.append(version) }
+            if !isAnyValid { (isAnyValid, rows) = (true, SortedRows()) }
+            if version.main <= compacted { rows.add(put: version) }
+        } else if !isAnyValid, let version = history.revision(at: compacted) {
+            rows.add(put: version)
         }
-        if let version = history.revision(at: compacted) { surviving.append(version) }
     }
 }

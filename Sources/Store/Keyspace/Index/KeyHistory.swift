@@ -132,7 +132,7 @@ package struct KeyHistory: Sendable {
 
     /// Moves the first `number` revisions to `obsolete`, and returns how many it had to copy. If
     /// those are all, the history must be dropped.
-    mutating func removeFirst(_ number: Int, to obsolete: inout ObsoleteRows) -> Int {
+    mutating func removeFirst(_ number: Int, to obsolete: inout SortedRows) -> Int {
         if number == count { obsolete.add([last]) }
         let end = min(number, older.count)
         let copied = obsolete.add(older[..<end])

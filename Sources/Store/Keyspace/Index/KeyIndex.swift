@@ -325,7 +325,7 @@ package struct KeyIndex {
         at revision: Int64,
         from start: [UInt8],
         limit: Int,
-        into dead: inout ObsoleteRows
+        into dead: inout SortedRows
     ) -> [UInt8]? {
         var slice = CompactionSlice(revision: revision, start: start, budget: limit, size: size)
         slice.run(root, isFirst: true, &dead)

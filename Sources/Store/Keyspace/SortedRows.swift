@@ -1,11 +1,10 @@
 import HeapModule
 
-/// The rows that have left the index and are not deleted yet. They come in key order and go in
-/// revision order.
+/// Rows that come from the index in key order, and go in revision order.
 ///
-/// A compaction must work when the index fills the memory. So the rows are in sorted runs that take
-/// no more than the index has freed, and that are never copied as a whole.
-package struct ObsoleteRows {
+/// A compaction and its hash must work when the index fills the memory. So the rows are in sorted
+/// runs that are never copied as a whole.
+package struct SortedRows: Sendable {
     private struct Run: Comparable {
         /// Never empty.
         var rows: ArraySlice<PackedRecordKey>
@@ -39,6 +38,13 @@ package struct ObsoleteRows {
         return rows.count
     }
 
+    mutating func add(put revision: Revision) {
+        count += 1
+        if unsorted.count == Self.runLength { closeRun() }
+        let sub = UInt32(revision.sub)
+        unsorted.append(PackedRecordKey(main: revision.main, sub: sub, isTombstone: false))
+    }
+
     private mutating func closeRun() {
         guard !unsorted.isEmpty else { return }
         runs.insert(Run(rows: unsorted.sorted()[...]))
@@ -47,13 +53,16 @@ package struct ObsoleteRows {
 
     /// Removes up to `limit` rows, the oldest first.
     package mutating func takeFirst(_ limit: Int) -> [RecordKey] {
-        closeRun()
         var taken: [RecordKey] = []
-        while taken.count < limit, var run = runs.popMin() {
-            taken.append(run.rows.removeFirst().key)
-            if !run.rows.isEmpty { runs.insert(run) }
-        }
-        count -= taken.count
+        while taken.count < limit, let row = popFirst() { taken.append(row) }
         return taken
+    }
+
+    mutating func popFirst() -> RecordKey? {
+        closeRun()
+        guard var run = runs.popMin() else { return nil }
+        count -= 1
+        defer { if !run.rows.isEmpty { runs.insert(run) } }
+        return run.rows.removeFirst().key
     }
 }
