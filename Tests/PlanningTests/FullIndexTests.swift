@@ -34,7 +34,7 @@ import Testing
     @Test(
         arguments: [
             (500, 500, nil), (501, 400, "automatic compaction is off"), (799, 0, nil),
-            (800, 0, "delete keys"), (1000, 0, "refuses puts"),
+            (800, 0, "delete keys"), (1000, 0, "refuses puts"), (1000, 10, "delete keys"),
         ] as [(Int64, Int64, String?)]
     )
     func `the status warns with the remedy that helps`(bytes: Int64, history: Int64, words: String?)

@@ -291,8 +291,10 @@ package struct Probe: Hashable, Sendable {
 
         /// Whether a compaction frees enough to be worth the history, or lets puts pass again.
         package var isFilledByHistory: Bool {
-            historyBytes >= bytes / 4 || (isFull && bytes - historyBytes < limit)
+            isMuchHistory || (isFull && bytes - historyBytes < limit)
         }
+
+        package var isMuchHistory: Bool { historyBytes >= bytes / 4 }
     }
 
     package var verdict: Verdict

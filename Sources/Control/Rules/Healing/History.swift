@@ -12,7 +12,9 @@ extension ClusterView {
         else { return [] }
         let isFull = indexesToCompact.contains(where: \.isFull)
         var target = isFull ? newest : oldest + (newest - oldest) / 2
-        if let needed = revisionForDeltaLog(beyond: oldest) { target = min(target, needed) }
+        if let needed = revisionForDeltaLog(beyond: oldest, isFull: isFull) {
+            target = min(target, needed)
+        }
         guard target > oldest else { return [] }
         let quota = record.applied.spec.storage.quota
         let share = "has reached \(Self.compactionPercent)% of its"
@@ -22,15 +24,16 @@ extension ClusterView {
 
     /// The oldest revision that the delta log may still read. Nil without a log, and once a log
     /// that has stopped working is all that keeps the history.
-    private func revisionForDeltaLog(beyond oldest: Int64) -> Int64? {
+    private func revisionForDeltaLog(beyond oldest: Int64, isFull: Bool) -> Int64? {
         guard spec.backup.continuous.isEnabled else { return nil }
         guard let log = seen.backups?.log, log.incarnation == record.incarnation else {
             // The writer is about to start, or to report.
             let served = seen.quorumSince.map(elapsed(since:)) ?? .zero
             return served > seen.maxLogAge ? nil : oldest
         }
-        // The writer checks its last saved change against the cluster.
-        let needed = max(log.revision, log.saved ?? 0) - 1
+        // The writer checks its last saved change against the cluster. But while puts are refused,
+        // no later change comes that would let a compaction reach it.
+        let needed = max(log.revision, log.saved ?? 0) - (isFull ? 0 : 1)
         return needed > oldest || !seen.hasLogStalled(log) ? needed : nil
     }
 }

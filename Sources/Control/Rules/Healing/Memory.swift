@@ -11,7 +11,7 @@ extension ClusterView {
             let more =
                 record.isOnKubernetes ? "raise spec.pod.resources.limits.memory" : "add memory"
             let advice =
-                index.isFilledByHistory
+                index.isMuchHistory
                 ? "set spec.settings.autoCompaction to keep less history, or \(more)"
                 : "delete keys, or \(more)"
             if index.isFull {

@@ -18,7 +18,7 @@ extension ClusterView {
         if probes.contains(where: { $0.dbSizeInUse ?? 0 > quota.bytes / 2 }) {
             fullness = "the database uses over half of its \(quota) quota"
         } else if probes.compactMap(\.index).contains(where: {
-            $0.bytes > $0.limit / 2 && $0.isFilledByHistory
+            $0.bytes > $0.limit / 2 && $0.isMuchHistory
         }) {
             fullness = "the index of keys and revisions uses over half of its memory"
         } else {
