@@ -31,6 +31,8 @@ package final class SimulatedProcess {
     var busyUntil = 0
     /// When it began to receive a snapshot. It responds to no request meanwhile.
     var receivingSince: Int?
+    /// When it first lacked the room for a snapshot.
+    var refusingSince: Int?
     var lock: (any DiskLock)?
     /// Nil until the WAL has been read.
     package var replica: Replica?

@@ -11,9 +11,27 @@ extension OperatorWorld {
         guard let id = process.replica?.id, isServing(id), exists(process.data),
             (try? disk.createDirectory(folder)) != nil
         else { return false }
-        process.receivingSince = stage.now
-        receive(1, of: seconds, into: folder + "/tmp1.db", by: process)
+        if isShort || seconds.isMultiple(of: 3) {
+            (isShort, process.refusingSince) = (true, stage.now)
+            // It knows its leader, and does not serve.
+            lies.insert(process.data)
+            refuse(0, of: seconds, by: process)
+        } else {
+            process.receivingSince = stage.now
+            receive(1, of: seconds, into: folder + "/tmp1.db", by: process)
+        }
         return true
+    }
+
+    /// A member refuses snapshots until its disk has room.
+    private func refuse(_ seconds: Int, of total: Int, by process: SimulatedProcess) {
+        guard isShort, seconds < total, processes.contains(where: { $0 === process }) else {
+            (isShort, process.refusingSince) = (false, nil)
+            lies.remove(process.data)
+            if seconds > options.replaceAfter { stage.count(.snapshotLackedRoom) }
+            return
+        }
+        stage.plan(in: 1_000_000) { [unowned self] in refuse(seconds + 1, of: total, by: process) }
     }
 
     private func receive(
@@ -39,7 +57,8 @@ extension OperatorWorld {
 }
 
 extension OperatorChecker {
-    /// A member is neither restarted nor removed as too slow while its snapshot advances.
+    /// A member is neither restarted nor removed as too slow while its snapshot advances, or has
+    /// no room.
     func checkTransfers(_ plan: Plan, _ seen: Observation) {
         for step in plan.steps {
             let name: String
@@ -52,7 +71,8 @@ extension OperatorChecker {
             // A slow reconcile may have read the directory before the transfer began.
             guard let member = seen.member(name), member.directory == .intact, !member.isStopping,
                 let process = world.processes.first(where: { $0.id == member.processID }),
-                let since = process.receivingSince, world.stage.now - since >= 15_000_000
+                let since = process.receivingSince ?? (world.isShort ? process.refusingSince : nil),
+                world.stage.now - since >= 15_000_000
             else { continue }
             report(Self.transfer, "the operator planned to \(step) during a snapshot transfer")
         }

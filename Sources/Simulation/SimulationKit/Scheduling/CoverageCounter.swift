@@ -160,6 +160,8 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case quotaRaisedAsAdvised
     /// A member finished receiving a snapshot that took longer than `replaceAfter`.
     case slowSnapshotReceived
+    /// A member had no room for a snapshot, for longer than its replacement would have waited.
+    case snapshotLackedRoom
 
     // Counters of the Kubernetes world only.
 
@@ -287,6 +289,10 @@ package enum CoverageCounter: String, CaseIterable, Sendable {
     case accessCheckedAfterSwitch
     /// The delta log copied users and roles that had changed.
     case usersLogged
+    /// A replay of the delta log dropped history.
+    case replayCompacted
+    /// A long delta log led to a full backup.
+    case extraBackupTaken
     case standbyCopied
     /// A rebuilt cluster started without the leases of its data.
     case leasesRevoked
