@@ -40,6 +40,36 @@ package struct EventList: Sendable, Sequence {
         chunks[last] += fields
     }
 
+    /// Visits each event's encoded `KeyValue` until `body` returns false, and decodes nothing.
+    package func forEachRecord<Failure>(
+        _ body: (_ record: Span<UInt8>, _ isDeletion: Bool) throws(Failure) -> Bool
+    ) throws(Failure) {
+        for chunk in chunks {
+            guard try Self.forEachRecord(in: chunk.span, body) else { return }
+        }
+    }
+
+    /// The same for an encoded `DeltaMessage`. It ends at malformed bytes, without an error.
+    ///
+    /// - Returns: False if `body` has returned false.
+    @discardableResult
+    package static func forEachRecord<Failure>(
+        in bytes: Span<UInt8>,
+        _ body: (_ record: Span<UInt8>, _ isDeletion: Bool) throws(Failure) -> Bool
+    ) throws(Failure) -> Bool {
+        var message = FieldScanner(bytes, bytes.indices)
+        while let (number, value) = message.next(bytes) {
+            guard number == field, case .bytes(let range) = value else { continue }
+            var (event, record, isDeletion) = (FieldScanner(bytes, range), 0..<0, false)
+            while let (number, value) = event.next(bytes) {
+                if number == 1, case .varint(let type) = value { isDeletion = type == 1 }
+                if number == 2, case .bytes(let range) = value { record = range }
+            }
+            guard try body(bytes.extracting(record), isDeletion) else { return false }
+        }
+        return true
+    }
+
     package func makeIterator() -> Iterator { Iterator(chunks: chunks[...]) }
 
     package struct Iterator: IteratorProtocol {

@@ -25,6 +25,7 @@ enum SnapshotAtCommand {
                 "0",
                 "First delete FILE's leases and their keys, and raise its revision to this one."
             ),
+            Flag("compact", .boolean, "false", "Leave out all history and alarms."),
             Flag("output", .text, "", "Snapshot file to create; it must not exist."),
             Command.writeOut,
         ],
@@ -45,16 +46,13 @@ enum SnapshotAtCommand {
             return try LeasesRevokedView(of: saved, raisedTo: raised)
         }
         let deltas = DeltaFiles(paths: try paths(of: call))
-        let past = try inBackend { () throws(BackendError) -> PointInTimeView in
+        let past = try inBackend { () throws(BackendError) -> any BackendView in
             var last = Delta()
             if let path = deltas.paths.last { last = try DeltaFiles.read(path, on: call.disk) }
             let limit = asked == 0 ? Int64.max : asked
-            return try PointInTimeView(
-                of: base,
-                deltas.each(on: call.disk),
-                at: limit,
-                usersOf: last
-            )
+            let all = deltas.each(on: call.disk)
+            let view = try PointInTimeView(of: base, all, at: limit, usersOf: last)
+            return call.flags.isOn("compact") ? try CompactedView(of: view) : view
         }
         let status = try AtomicFile.make(output, on: call.disk) { target throws(Fatal) in
             try SnapshotCommands.damaged { () throws(SnapshotError) in

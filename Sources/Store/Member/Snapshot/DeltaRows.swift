@@ -1,6 +1,5 @@
 import EtcdProto
 import Keyspace
-import SwiftProtobuf
 
 /// Converts the events of consecutive delta log segments back into `key` bucket rows.
 struct DeltaRows {
@@ -29,20 +28,28 @@ struct DeltaRows {
         // A restore skipped these revisions. A segment with changes always has a timestamp.
         if delta.encodedEvents.isEmpty, delta.moments.isEmpty { reached = min(delta.last, limit) }
         let known = reached
-        for event in delta.encodedEvents where event.kv.modRevision > known {
-            let main = event.kv.modRevision
-            guard main <= limit else { return }
+        try delta.encodedEvents.forEachRecord { record, isDeletion throws(BackendError) in
+            guard let fields = RecordFields(record) else {
+                throw Self.corruption("a change after revision \(reached) cannot be decoded")
+            }
+            let main = fields.modRevision
+            guard main > known else { return true }
+            guard main <= limit else { return false }
             guard main == reached || main == reached + 1 else {
                 throw Self.corruption("revision \(main) is out of sequence after \(reached)")
             }
             sub = main == reached ? sub + 1 : 0
             reached = main
-            let row = RecordKey(Revision(main: main, sub: sub), isTombstone: event.type == .delete)
-            let (key, value) = (row.bytes, try Self.record(event))
+            let row = RecordKey(Revision(main: main, sub: sub), isTombstone: isDeletion)
+            let key = row.bytes
+            let value: [UInt8] =
+                isDeletion
+                ? Record.tombstone(of: [UInt8](copying: record.extracting(fields.key)))
+                : [UInt8](copying: record)
             if let refusal = rows.refusal(key.span, value.span) {
                 throw Self.corruption(refusal.description)
             }
-            guard body(row, value) else { return }
+            return body(row, value)
         }
     }
 
@@ -50,23 +57,12 @@ struct DeltaRows {
     static func leases(of delta: Delta) -> [Lease] {
         let terms = Dictionary(delta.leases.map { ($0.id, $0.ttl) }) { first, _ in first }
         var used: Set<Int64> = []
-        for event in delta.encodedEvents where event.kv.lease != 0 { used.insert(event.kv.lease) }
+        delta.encodedEvents.forEachRecord { record, _ in
+            if let lease = RecordFields(record)?.lease, lease != 0 { used.insert(lease) }
+            return true
+        }
         return used.sorted().map { id in
             Lease(id: LeaseID(id), grantedTTL: terms[id] ?? shortestTTL)
-        }
-    }
-
-    /// The value of an event's row. A deletion keeps only the key.
-    private static func record(_ event: Event) throws(BackendError) -> [UInt8] {
-        var kept = event.kv
-        if event.type == .delete {
-            kept = KeyValue()
-            kept.key = event.kv.key
-        }
-        do {
-            return try kept.serializedBytes()
-        } catch {
-            throw corruption("revision \(event.kv.modRevision) cannot be encoded")
         }
     }
 
