@@ -45,6 +45,44 @@ import Testing
         #expect(ages(policy(.window, days: 1), every: 6, for: 9) == [24, 18, 12, 6, 0])
     }
 
+    @Test func `extra backups displace no other, and expire with the delta log`() {
+        var kept: [Backup] = []
+        var now = noon
+        for number in 0..<(5 * 24 * 2) {
+            now = noon.advanced(by: .seconds(1800 * number))
+            var new = backup("full-\(100_000 + number)", at: now)
+            new.revision = Int64(number)
+            if number % 2 == 1 { new.isExtra = true }
+            let all = kept + [new]
+            kept = Retention.verdicts(
+                on: all,
+                policy(.exponential),
+                at: now,
+                logWindow: .seconds(6 * 3600)
+            )
+            .filter(\.isKept).map(\.backup)
+        }
+        let extras = kept.filter { $0.isExtra == true }
+        let regular = kept.filter { $0.isExtra != true }
+        let hours = regular.map { Int(now.since($0.time).components.seconds) / 3600 }
+        #expect(hours == ages(policy(.exponential), every: 1, for: 5))
+        let cuts = LogWindow(.seconds(6 * 3600), of: "u1", at: now).cuts(among: kept.inOrder())
+        #expect(cuts == ["u1-1": 226])
+        #expect(extras.map(\.revision) == Array(stride(from: 227, through: 239, by: 2)))
+    }
+
+    @Test func `a timeline with only extra backups keeps them`() {
+        var only = backup("full-1", at: noon.advanced(by: .seconds(-100 * 3600)))
+        only.isExtra = true
+        let verdicts = Retention.verdicts(
+            on: [only],
+            .init(),
+            at: noon,
+            logWindow: .seconds(6 * 3600)
+        )
+        #expect(verdicts.map(\.isKept) == [true])
+    }
+
     /// Twelve backups within one hour, of which Exponential alone would keep only the last.
     private static let burst: [Backup] = (10..<22).map { number in
         backup("full-\(number)", at: noon.advanced(by: .seconds(number)))

@@ -106,6 +106,7 @@ import Testing
             _ base: String,
             _ deltas: String,
             to revision: Int64,
+            compacts: Bool,
             as output: String
         ) async throws(OperatorError) {
             throw OperatorError(.process, "the replay has started")

@@ -96,7 +96,7 @@ import Testing
         }
 
         func verify(_ moment: String = "latest") throws {
-            let past = try PastSnapshot(
+            let past = try RestorePlan(
                 at: PointInTime(moment),
                 of: Sample.name,
                 spec,
@@ -104,6 +104,16 @@ import Testing
                 cluster
             )
             try past.verify { _ in }
+        }
+
+        /// What `restore --plan` is told.
+        func preview(_ point: String) throws -> RestorePlan {
+            try RestorePlan(previewing: PointInTime(point), of: Sample.name, in: state)
+        }
+
+        /// What the job prepares for the request that a preview has resolved.
+        func prepare(_ plan: RestorePlan) async throws -> PreparedRestore? {
+            try await prepare(plan.wanted)
         }
 
         /// Runs the operator's store check. Returns the problem that it records for the delta log.
@@ -119,6 +129,10 @@ import Testing
             var wanted = ClusterSpec.Restore()
             wanted.id = RestoreOrigin.dataLossID(incarnation: 1)
             wanted.backup = "latest"
+            return try await prepare(wanted)?.source ?? ""
+        }
+
+        private func prepare(_ wanted: ClusterSpec.Restore) async throws -> PreparedRestore? {
             let job = RestoreJob(
                 of: Sample.name,
                 in: state,
@@ -129,7 +143,7 @@ import Testing
             )
             try await job.run(wanted)
             let path = cluster.path + "/restore/state.json"
-            return try StateFile.load(PreparedRestore.self, at: path, on: disk)?.source ?? ""
+            return try StateFile.load(PreparedRestore.self, at: path, on: disk)
         }
     }
 
@@ -149,6 +163,7 @@ import Testing
             _ base: String,
             _ deltas: String,
             to revision: Int64,
+            compacts: Bool,
             as output: String
         ) async throws(OperatorError) {
             do throws(DiskError) {
@@ -157,6 +172,30 @@ import Testing
                 throw OperatorError(.process, error.description)
             }
         }
+    }
+
+    @Test(arguments: ["latest", "full-10", "full-10+15", "35"], [true, false])
+    func `the plan that a preview prints is the one that runs`(point: String, hasGap: Bool)
+        async throws
+    {
+        let fixture = try Fixture()
+        if hasGap, point != "35" { try FileDisk().remove(fixture.segmentPaths[2]) }
+        let plan = try fixture.preview(point)
+        let prepared = try #require(try await fixture.prepare(plan))
+        #expect(prepared.source == plan.source && prepared.parent == plan.point)
+        let revisions = ["latest": hasGap ? 30 : 40, "full-10": 10, "full-10+15": 25, "35": 35]
+        #expect(Int(plan.revision) == revisions[point] && prepared.backup == "full-10")
+    }
+
+    @Test func `a listing keeps only the newest manifests whole`() throws {
+        let fixture = try Fixture()
+        for revision: Int64 in 41...50 { try fixture.storeBackup(at: revision) }
+        let backups = try fixture.series.contents().backups
+        #expect(
+            backups.map { $0.resource != nil } == [false, false, false] + (0..<8).map { _ in true }
+        )
+        let whole = try fixture.series.whole(backups[0])
+        #expect(whole.resource == FieldTree(.map([])) && whole.brief == backups[0])
     }
 
     @Test(arguments: [0, 1, 2], [true, false])

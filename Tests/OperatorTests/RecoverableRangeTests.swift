@@ -118,14 +118,14 @@ import Testing
         }
 
         func find(_ point: some CustomStringConvertible) throws -> TimelineOrigin.Parent {
-            let past = try PastSnapshot(
+            let past = try RestorePlan(
                 at: PointInTime(point.description),
                 of: Sample.name,
                 stores.spec,
                 uid: stores.record.uid,
                 stores.cluster
             )
-            return past.point
+            return try #require(past.point)
         }
     }
 

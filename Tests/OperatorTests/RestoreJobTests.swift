@@ -207,6 +207,7 @@ import Testing
             _ base: String,
             _ deltas: String,
             to revision: Int64,
+            compacts: Bool,
             as output: String
         ) async throws(OperatorError) {
             throw OperatorError(.process, "nobody has asked for revision \(revision)")

@@ -34,6 +34,38 @@ import Testing
         return seen
     }
 
+    @Test func `a log that outgrows the database gets an extra backup, every ten minutes`() {
+        func due(log: Int64, database: Int64, extraAgo: Int64? = nil, dueIn: Int64 = 60)
+            -> BackupJobRequest?
+        {
+            var seen = Self.cluster(dueIn: dueIn)
+            seen.spec.backup.continuous.isEnabled = true
+            for index in seen.members.indices {
+                seen.members[index].probe.dbSizeInUse = database << 20
+            }
+            seen.backups?.log = LogObservation(incarnation: 1, first: 7, revision: 7)
+            seen.backups?.logSinceLast = log << 20
+            seen.backups?.lastExtra = extraAgo.map { Self.last(ago: $0).time }
+            return seen.view.dueBackup
+        }
+        #expect(due(log: 257, database: 1)?.isExtra == true)
+        #expect(due(log: 256, database: 1) == nil)
+        #expect(due(log: 400, database: 100) == nil)
+        #expect(due(log: 401, database: 100)?.isExtra == true)
+        #expect(due(log: 999, database: 1, extraAgo: 599) == nil)
+        #expect(due(log: 999, database: 1, extraAgo: 600)?.isExtra == true)
+        let scheduled = due(log: 999, database: 1, dueIn: 0)
+        #expect(scheduled?.isScheduled == true && scheduled?.isExtra == nil)
+    }
+
+    @Test func `an emptied store has no recoverable range`() {
+        var backups = BackupObservation(store: "/backups")
+        backups.last = Self.last(ago: 60)
+        #expect(backups.recoverable(isContinuous: false)?.to.revision == 7)
+        backups.isEmptied = true
+        #expect(backups.recoverable(isContinuous: false) == nil)
+    }
+
     @Test func `a backup with a higher revision than its cluster is reported in BackupHealthy`() {
         var seen = Self.cluster()
         seen.backups?.last?.revision = 8

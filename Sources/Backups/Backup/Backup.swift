@@ -2,7 +2,7 @@ package import ClusterAPI
 import Encoding
 
 /// A backup's manifest. It is stored last, and data without a manifest does not count as a backup
-/// (safety rule 27).
+/// (safety rule 27). A brief manifest lacks each `Detail`.
 package struct Backup: Hashable, Sendable, Codable {
     package enum Cause: String, Hashable, Sendable, Codable {
         case scheduled = "Scheduled"
@@ -43,6 +43,9 @@ package struct Backup: Hashable, Sendable, Codable {
     /// The operator took it outside the schedule, for example after a restore. This is not a
     /// `Cause`, because earlier releases treat a manifest with an unknown cause as damaged.
     package var isAutomatic: Bool?
+    /// The operator took it only to shorten the replay of a long delta log. It expires with that
+    /// log, and counts for no rule of the retention.
+    package var isExtra: Bool?
     /// The last revision in the snapshot.
     package var revision: Int64
     /// Older revisions are compacted; -1 if none are.
@@ -70,25 +73,25 @@ package struct Backup: Hashable, Sendable, Codable {
     /// The name of the `EtcdBackup` that asked for it.
     package var request: String?
     /// The last `EtcdBackup`s that were fulfilled before, by name; nil if there are none.
-    package var requests: [String: FulfilledRequest]?
+    @Detail package var requests: [String: FulfilledRequest]?
     /// True if the cluster had diverged from its delta log by reverting to an earlier state, so
     /// that the log cannot be replayed onto this backup. Nil otherwise.
     package var isAstray: Bool?
     /// etcd's auth revision before the snapshot started; nil if unknown.
     package var authRevision: UInt64?
     /// How its timeline began; nil for a safety backup, and where that is unknown.
-    package var origin: TimelineOrigin?
+    @Detail package var origin: TimelineOrigin?
     /// For an external etcd: rises whenever its data is replaced, and is the same for all operators
     /// that back it up. Nil if an earlier release took the backup.
     package var historyNumber: Int?
     /// The users that the operator managed; nil if unknown.
-    package var users: [String]?
+    @Detail package var users: [String]?
     /// The number of leases; nil if unknown.
     package var leases: Int64?
-    /// The cluster resource at that time; nil in cached manifests, which omit it.
-    package var resource: FieldTree?
-    /// The cluster's defaults; nil if unknown, as in cached manifests.
-    package var defaults: ClusterDefaults?
+    /// The cluster resource at that time.
+    @Detail package var resource: FieldTree?
+    /// The cluster's defaults; nil if unknown.
+    @Detail package var defaults: ClusterDefaults?
 
     package init(
         name: String,

@@ -183,7 +183,7 @@ package struct BackupSeries {
         }
     }
 
-    /// Lists all backups and segments.
+    /// Lists all backups and segments. Only each timeline's newest manifests are not brief.
     ///
     /// - Parameters:
     ///   - known: Manifests that were read before; they never change.
@@ -245,6 +245,7 @@ package struct BackupSeries {
         var marked: Set<String> = []
         let archived = Set(objects.filter(\.isArchived).map(\.name))
         var outages = 0
+        var reader = ManifestReader(of: self, objects) { remembered[$0] != nil }
         for (mark, time) in try refusedMarks?.all(in: store.place) ?? [:] {
             let stem = mark.dropLast(".deleted".count)
             guard sizes["\(stem).json"] != nil, let name = stem.split(separator: "/").last else {
@@ -281,7 +282,7 @@ package struct BackupSeries {
                 do throws(StoreError) {
                     let backup =
                         if let known = remembered[object.name] { known } else {
-                            try manifest(object.name)
+                            try reader.read(object.name)
                         }
                     if let flaw = flaw(of: backup, size: sizes[backup.objectName]) {
                         contents.problems[name] = flaw
@@ -372,12 +373,12 @@ package struct BackupSeries {
         )
     }
 
-    func manifest(_ name: String) throws(StoreError) -> Backup {
+    func manifest(_ name: String, isBrief: Bool = false) throws(StoreError) -> Backup {
         let bytes = try store.read(name, atMost: BackupSeries.manifestLimit)
         try checkFormat(ofManifest: bytes)
-        guard let backup = try? JSONDecoder().decode(Backup.self, from: Data(bytes)),
-            backup.isAt(name)
-        else { throw StoreError(.damaged, "its manifest cannot be read") }
+        guard let backup = Backup(decoding: bytes, isBrief: isBrief), backup.isAt(name) else {
+            throw StoreError(.damaged, "its manifest cannot be read")
+        }
         return backup
     }
 
@@ -406,7 +407,7 @@ package struct BackupSeries {
         }
         try checkFormat(ofManifest: found)
         // A power loss or a disconnected network share may have left a partial manifest.
-        let isHalf = (try? JSONDecoder().decode(Backup.self, from: Data(found))) == nil
+        let isHalf = Backup(decoding: found, isBrief: false) == nil
         if isHalf { try store.remove(backup.manifestName) }
         guard isHalf, try put(manifest, as: backup.manifestName, atMost: limit) == nil else {
             throw StoreError(.other, "\(store.place)/\(backup.manifestName) already exists")
@@ -472,7 +473,9 @@ package struct BackupSeries {
                 throw error
             }
         }
-        if contents.damaged.contains(backup) { try store.remove(backup.damageName) }
+        if contents.damaged.contains(where: { $0.name == backup.name }) {
+            try store.remove(backup.damageName)
+        }
     }
 
     /// Downloads a backup's snapshot file to `target`, which is invalid if this throws.

@@ -99,8 +99,12 @@ package struct Fence: Hashable, Sendable, Codable {
         _ series: BackupSeries,
         place: String
     ) throws(StoreError) {
-        guard place == self.place, highestEpoch(in: contents) < epoch else { return }
-        throw series.emptied()
+        if isLost(in: contents, place) { throw series.emptied() }
+    }
+
+    /// Whether the store lacks what the writer at this place has written.
+    package func isLost(in contents: BackupSeries.Contents, _ place: String) -> Bool {
+        place == self.place && highestEpoch(in: contents) < epoch
     }
 
     /// The highest epoch of this writer's timeline; 0 if the store holds nothing of the timeline.
@@ -247,10 +251,13 @@ extension BackupSeries {
 
     /// The error for a store that has lost its data. An unmounted volume also looks like an empty
     /// store.
+    /// Part of the error for a store that was emptied.
+    package static let emptiedWords = "is missing data that this operator wrote to it"
+
     fileprivate func emptied() -> StoreError {
         StoreError(
             .misconfigured,
-            "backup store \(store.place) is missing data that this operator wrote to it",
+            "backup store \(store.place) \(Self.emptiedWords)",
             remedy: "if its volume is not mounted, mount it; if it was emptied, start over with "
                 + "`\(cliName) backup create \(cluster.argument) --take-over`"
         )

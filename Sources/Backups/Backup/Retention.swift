@@ -32,6 +32,7 @@ package enum Retention {
     ///   - needed: Other backups to keep, with the reason, by name.
     ///   - restoreTime: When the cluster was last restored.
     ///   - isContinuous: Whether the cluster writes a delta log.
+    ///   - logWindow: `spec.backup.continuous.window`, which decides about extra backups.
     ///   - expiresTimelines: Later backups count against those of an earlier timeline, which
     ///     expires once no rule needs any of them.
     package static func verdicts(
@@ -43,9 +44,16 @@ package enum Retention {
         needed: [String: String] = [:],
         restoreTime: Timestamp? = nil,
         isContinuous: Bool = false,
+        logWindow: Duration = .zero,
         expiresTimelines: Bool = false
     ) -> [Verdict] {
-        let ordered = backups.inOrder(upTo: limit)
+        let all = backups.inOrder(upTo: limit)
+        // Extra backups are all that a timeline has if its others were lost.
+        let backed = Set(all.filter { $0.isExtra != true && $0.cause != .safety }.map(\.timeline))
+        func isExtra(_ backup: Backup) -> Bool {
+            backup.isExtra == true && backed.contains(backup.timeline)
+        }
+        let ordered = all.filter { !isExtra($0) }
         var contents = BackupSeries.Contents()
         contents.backups = ordered
         let present = (contents.backup("latest") ?? ordered.last)?.timelineName
@@ -78,6 +86,7 @@ package enum Retention {
             {
                 spared = []
             }
+            let first = verdicts.count
             var left = max(1, own.count / 4)
             for backup in own {
                 if let reason = reasons[backup.name] {
@@ -98,8 +107,30 @@ package enum Retention {
                     )
                 }
             }
+            let extras = all.filter { isExtra($0) && $0.timeline == own[0].timeline }
+            if extras.isEmpty { continue }
+            let kept = verdicts[first...].filter(\.isKept).map(\.backup)
+            let isUndoable = isRestoreRecent && timelineName != present
+            let window = LogWindow(isUndoable ? .zero : logWindow, of: own[0].uid, at: now)
+            let start = window.cuts(among: kept)[timelineName] ?? kept.map(\.revision).min()
+            verdicts += extras.map { backup in
+                let use = backup.name == restored ? "used by the last restore" : needed[backup.name]
+                return verdict(onExtra: backup, neededAs: use, logStart: start)
+            }
         }
         return verdicts
+    }
+
+    /// - Parameter logStart: The revision at which its timeline's log begins; nil if none stays.
+    private static func verdict(onExtra backup: Backup, neededAs use: String?, logStart: Int64?)
+        -> Verdict
+    {
+        let isLogged = backup.revision >= logStart ?? .max
+        if let reason = use ?? (isLogged ? "shortens the replay of the delta log" : nil) {
+            return Verdict(backup: backup, isKept: true, reason: reason)
+        }
+        let reason = "expired with the delta log"
+        return Verdict(backup: backup, isKept: false, reason: reason, isExpired: true)
     }
 
     /// The backups of a period and the last one before it, which covers its start.

@@ -58,6 +58,7 @@ package struct BackupProcess: BackupWork {
             let niceness: Int32? = order.request == nil ? 10 : nil
             var options = ["--scheduled", "--output", "name"] + request
             if !order.isScheduled, order.request == nil { options.append("--automatic") }
+            if order.isExtra == true { options.append("--extra") }
             try await run("create", options, niceness: niceness)
         case .checkStore: try await run("look", [], niceness: 10)
         case .writeDeltaLog: try await run("follow", [])

@@ -49,7 +49,8 @@ struct SimulatedBackups: BackupWork {
         case .take(let request):
             var order = BackupJob.BackupOptions()
             order.cause = .scheduled
-            order.isAutomatic = !request.isScheduled
+            (order.isAutomatic, order.isExtra) = (!request.isScheduled, request.isExtra == true)
+            if order.isExtra { world.stage.count(.extraBackupTaken) }
             _ = try await BackupJob(of: cluster, memberBinary: nil) { _ in }.run(order)
         case .checkStore:
             try await BackupJob(of: cluster, memberBinary: nil) { _ in }.checkStores()
@@ -123,6 +124,8 @@ extension OperatorWorld {
             _ = Task(executorPreference: taskExecutor) { work() }
         }
         host.throttles = false
+        // Then a few writes are a long log.
+        if stage.seed.value % 4 == 3 { host.weightOfLog = 1 << 21 }
         host.store = { [unowned self] spec in
             guard let site, let path = spec.folder else { fatalError("this world has no store") }
             return SimulatedStore(bucket: site.world.bucket(path), site: site, process: process)

@@ -22,8 +22,10 @@ struct SimulatedSnapshotTools: SnapshotTools {
         _ base: String,
         _ deltas: String,
         to revision: Int64,
+        compacts: Bool,
         as output: String
     ) async throws(OperatorError) {
+        if compacts { world.stage.count(.replayCompacted) }
         try run { () throws(DiskError) in
             try disk.replace(output, with: read(base, deltas, upTo: revision).streamed)
         }

@@ -72,7 +72,11 @@ extension EndToEndTests {
                 let refused = try await loaded.repair("answer-", to: first)
                 #expect(refused.status == 4, "\(refused.errors)")
                 let planned = try await loaded.repair("ans", to: first, "--plan")
-                #expect(planned.output == "~ answer\n- answer-since\n", "\(planned.errors)")
+                let totals = "to bring back: 0, to change: 1, to delete: 1\n"
+                #expect(
+                    planned.output == totals + "~ answer\n- answer-since\n",
+                    "\(planned.errors)"
+                )
                 #expect(try await loaded.answer() == "3\n")
                 let repaired = try await loaded.repair("ans", to: first)
                 #expect(repaired.output == "restored: 1, deleted: 1\n", "\(repaired.errors)")
@@ -107,6 +111,93 @@ extension EndToEndTests {
                 )
                 #expect(log.first?.contains(#""revision":\#(first),"#) == true, "\(log)")
                 #expect(log.last?.contains(#""revision":\#(latest),"#) == true, "\(log)")
+            }
+        }
+
+        @Test func `deleted keys come back from the log or a file, and later writes stay`()
+            async throws
+        {
+            let fields = Self.store.replacing("flushInterval: 1s", with: "flushInterval: 4s")
+            try await LoadedCluster.with(.ours, fields) { loaded in
+                func run(_ words: String...) async throws -> String {
+                    let outcome = try await Program.run(
+                        "\(builtPrograms())/etcd-operator",
+                        words + ["--state-dir", loaded.cluster.stateDirectory]
+                    )
+                    #expect(outcome.status == 0, "\(outcome.errors)")
+                    return outcome.output
+                }
+                func keys() async throws -> String {
+                    try await loaded.cluster.etcdctl("get", "app/", "--prefix")
+                }
+                try await eventually("changes are saved", within: .seconds(60)) {
+                    try loaded.savedRevision() > 0
+                }
+                let file = "\(loaded.cluster.stateDirectory)/saved.db"
+                _ = try await loaded.put("app/a", "old")
+                let before = try await loaded.put("app/b", "old")
+                _ = try await loaded.cluster.etcdctl("del", "app/", "--prefix")
+                for key in ["app/b", "app/c"] { _ = try await loaded.put(key, "new") }
+                // The command waits for the flush of that revision.
+                let undone = try await run(
+                    "restore",
+                    "quickstart",
+                    "--missing-only",
+                    "--to=\(before)"
+                )
+                #expect(undone == "restored: 1, deleted: 0\n")
+                #expect(try await keys() == "app/a\nold\napp/b\nnew\napp/c\nnew\n")
+
+                _ = try await run("backup", "export", "quickstart", "\(before)", file)
+                #expect(
+                    try await run("backup", "verify", file).contains("intact: revision \(before),")
+                )
+                #expect(try await run("backup", "describe", file).contains(" \(before)\n"))
+                let drilled = try await run("backup", "verify", file, "--restore")
+                #expect(drilled.hasPrefix("revision \(before) restored"))
+                let loadedKeys = try await run(
+                    "restore",
+                    "quickstart",
+                    "--only-prefix=app/",
+                    "--from-file=\(file)"
+                )
+                #expect(loadedKeys == "restored: 1, deleted: 1\n")
+                #expect(try await keys() == "app/a\nold\napp/b\nold\n")
+            }
+        }
+
+        @Test func `a long log of overwrites is restored without its history`() async throws {
+            try await LoadedCluster.each([.ours, .v3_5], Self.store) { loaded in
+                try await eventually("changes are saved", within: .seconds(60)) {
+                    try loaded.savedRevision() > 0
+                }
+                let early = try await loaded.put("answer", "early")
+                let busy = PutRequest.with {
+                    ($0.key, $0.value) = (Data([1]), Data(count: 1 << 20))
+                }
+                let client = try loaded.client()
+                for _ in 0..<70 { _ = try await client.put(busy) }
+                await client.close()
+                let late = try await loaded.put("answer", "late")
+                let changed = try await loaded.look(
+                    "diff",
+                    "\(early)",
+                    "\(late)",
+                    "--prefix",
+                    "ans"
+                )
+                #expect(changed == "~ answer\n")
+                let drilled = try await loaded.look("verify", "\(late)", "--restore")
+                #expect(drilled.hasPrefix("revision \(late) restored"))
+                try await loaded.restore("--revision", "\(late)", "--id", "compacted")
+                #expect(try await loaded.answer() == "late\n")
+                let size: Int = try await eventually("the status has the size") {
+                    try loaded.status()["dbSize"] as? Int ?? 0
+                } until: {
+                    $0 > 0
+                }
+                #expect(size < 16 << 20)
+                loaded.ledger.forget(late + 1..<Self.life)
             }
         }
 

@@ -75,6 +75,12 @@ extension ScenarioTests {
         )
         try await cluster.plugin("backup export quickstart \(name) \(directory)/saved.db")
         try await ScenarioNamespace.run("etcdctl", ["snapshot", "status", "\(directory)/saved.db"])
+        try await cluster.plugin("exec quickstart -- etcdctl del /hidden-key/a")
+        try await cluster.plugin(
+            "restore quickstart --missing-only --only-prefix /hidden-key/ "
+                + "--from-file \(directory)/saved.db",
+            prints: "restored: 1, deleted: 0"
+        )
         try await cluster.plugin("backup create quickstart", prints: "taken at revision")
         try await cluster.plugin("backup delete quickstart \(name)", prints: "deleted")
         try await cluster.plugin("backup delete quickstart \(name) --undo", prints: "recovered")

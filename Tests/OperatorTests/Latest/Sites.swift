@@ -251,7 +251,9 @@ struct SameSnapshots: SnapshotTools {
         SnapshotFacts(hash: 1, hashRevision: 5, compactRevision: -1)
     }
 
-    func rewind(_ base: String, _: String, to _: Int64, as _: String) async throws(OperatorError) {
+    func rewind(_ base: String, _: String, to _: Int64, compacts _: Bool, as _: String)
+        async throws(OperatorError)
+    {
         throw OperatorError(.process, "these tools cannot replay a log", at: base)
     }
 }

@@ -46,7 +46,9 @@ extension BackupSeries.Contents {
         let ends = segmentEnds(in: timelineName)
         var gaps: [DeltaGap] = []
         var reached: Int64 = 0
+        let firstEnd = ends.min() ?? .max
         for (base, next) in zip(fulls, fulls.dropFirst()) where reached < next.revision {
+            if next.revision < firstEnd { continue }
             if let omitted = omitted[timelineName], base.revision + 1 < omitted.before { continue }
             // Without any segment between two backups, the log was disabled or has been pruned.
             guard ends.contains(where: { base.revision < $0 && $0 <= next.revision }) else {

@@ -215,7 +215,9 @@ extension BackupSeries.Contents {
         // Try safety backups last: a surviving member's data may end with uncommitted writes that
         // differ from those in the log.
         let inOrder = own.filter { $0.cause == .safety } + own.filter { $0.cause != .safety }
+        let logStart = segments(of: timelineName).first?.first ?? .max
         for backup in inOrder.reversed() where backup.revision <= revision {
+            if backup.revision < revision, backup.revision + 1 < logStart { continue }
             let deltas = deltas(after: backup, upTo: revision)
             if (deltas.last?.last ?? backup.revision) >= revision { return (backup, deltas) }
         }

@@ -24,7 +24,7 @@ package struct LogWindow: Hashable, Sendable {
     package func cuts(among backups: [Backup], keeping needed: [Backup] = []) -> [String: Int64] {
         guard length > .zero else { return [:] }
         let start = now.advanced(by: .zero - length)
-        let bases = backups.filter { $0.uid == uid && $0.cause != .safety }
+        let bases = backups.filter { $0.uid == uid && $0.cause != .safety && $0.isExtra != true }
         var cuts: [String: Int64] = [:]
         for (timelineName, own) in Dictionary(grouping: bases, by: \.timelineName) {
             // Once the cluster has diverged from its log, their revisions cannot be compared.

@@ -109,7 +109,10 @@ extension BackupSeries.Contents {
         }
         // Only the name of an unusable backup is known.
         let last = backups.last { $0.timeline == point.timeline }
-        let descendants = backups.filter { $0.origin?.ancestors.contains { $0.uid == uid } == true }
+        let descendants = backups.filter { backup in
+            let origin = backup.origin ?? (backup.cause == .safety ? nil : origins[backup.timeline])
+            return origin?.ancestors.contains { $0.uid == uid } == true
+        }
         return problems.keys.contains { name in
             deleted[name] == nil && last?.mayPrecede(name) != false
                 && descendants.first?.mayPrecede(name) != true

@@ -18,6 +18,16 @@ package struct RebuildPlan: Hashable, Sendable {
         package let revision: Int64
         /// Whether the timeline started without the leases in that data.
         package let revokesLeases: Bool
+
+        package init(
+            start: Int64,
+            segments: [DeltaObject],
+            revision: Int64,
+            revokesLeases: Bool = false
+        ) {
+            (self.start, self.segments, self.revision) = (start, segments, revision)
+            self.revokesLeases = revokesLeases
+        }
     }
 
     package var start: Start

@@ -51,7 +51,7 @@ struct CreationCheck {
             do throws(OperatorError) {
                 var newest = PointInTime(backup: "latest")
                 newest.wanted.timeline = backup.timelineName
-                try await fetch(PastSnapshot(at: newest, of: record.cluster, spec, uid: nil, nil))
+                try await fetch(RestorePlan(at: newest, of: record.cluster, spec, uid: nil, nil))
             } catch {
                 guard error.isLoss || error.code == .store else { throw error }
                 failure = error
@@ -72,6 +72,7 @@ struct CreationCheck {
         let spec = record.accepted.spec.backup
         let series = try BackupSeries(of: record.cluster, spec)
         let contents = try storing { () throws(StoreError) in try series.recentContents() }
+        let store = KeyedSeries(series, spec)
         func isServed(_ candidate: Backup) throws(OperatorError) -> Bool {
             try storing { () throws(StoreError) -> Bool in try series.probe(candidate) == nil }
         }
@@ -84,7 +85,7 @@ struct CreationCheck {
         for older in contents.present.reversed() where older.timeline == backup.timeline {
             guard try hasKey(of: older, spec), try isServed(older) else { continue }
             do throws(OperatorError) {
-                try await fetch(PastSnapshot(older, nil, in: contents, series, spec))
+                try await fetch(RestorePlan(ListedBackup(older, in: contents, store)))
             } catch {
                 if error.isLoss { continue }
                 throw error
@@ -101,12 +102,14 @@ struct CreationCheck {
         return try spec.keyRing().has(key)
     }
 
-    private func fetch(_ past: PastSnapshot) async throws(OperatorError) {
+    private func fetch(_ plan: RestorePlan) async throws(OperatorError) {
         try onDisk { () throws(DiskError) in
             try directory.disk.removeAll(scratch)
             try directory.disk.createDirectory(scratch)
         }
-        try await past.write(to: savedPath, with: tools) { _ in }
+        let work = RestorePlan.workPath(of: savedPath)
+        let replay = Replay(path: savedPath, work: work, disk: host.disk, snapshots: tools)
+        try await plan.write(with: replay) { _ in }
     }
 
     /// Nil if the data has no key without a lease.

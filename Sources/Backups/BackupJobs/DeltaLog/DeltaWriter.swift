@@ -207,6 +207,8 @@ final class DeltaWriter: Sendable {
         try onDisk { () throws(DiskError) in try directory.add(part, packed) }
         state.withLock { state in
             (state.previous, state.seen.saved) = (part.hash, part.last)
+            let size = Int64(delta.encodedEvents.byteCount) * host.weightOfLog
+            state.seen.bytes = (state.seen.bytes ?? 0) + size
             if let key = ring.sealingKey {
                 state.seen.keys = (state.seen.keys ?? [:]).merging([key: part.last]) { $1 }
             }

@@ -45,7 +45,7 @@ package struct LogStart: Hashable, Sendable {
             seen.begin(with: own, bases)
         }
         if let last {
-            (seen.time, seen.read) = (last.time, last.read)
+            (seen.time, seen.read, seen.bytes) = (last.time, last.read, last.bytes)
             (seen.isAstray, seen.users) = (last.isAstray, last.users)
             (seen.gap, seen.gapTime, seen.keys) = (last.gap, last.gapTime, last.keys)
         }

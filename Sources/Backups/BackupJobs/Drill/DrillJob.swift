@@ -28,7 +28,7 @@ package struct DrillJob: Sendable {
         self.cluster = state.cluster(cluster)
         record = try self.cluster.bootstrappedRecord()
         drill = try RestoreDrill(
-            of: record.accepted.spec.engine,
+            of: record.accepted.spec,
             record,
             in: state.root,
             memberBinary: memberBinary
@@ -50,7 +50,7 @@ package struct DrillJob: Sendable {
     ///   - announce: Called before each restore.
     package func run(
         at moment: PointInTime?,
-        announce: (PastSnapshot) -> Void
+        announce: (RestorePlan) -> Void
     ) async throws(OperatorError) -> RestoreDrill.Outcome {
         let lock = try place.hold("a restore drill of \(cluster.name) is already in progress")
         defer { lock.release() }
@@ -65,11 +65,11 @@ package struct DrillJob: Sendable {
             try await LocalRuntime.stopOrphans(below: place.path, of: state)
             var last: RestoreDrill.Outcome?
             var outage: BackupSeries.Contents.Outage?
-            for past in try pasts(moment) {
-                announce(past)
-                seen.source += (seen.source.isEmpty ? "" : " and ") + past.name
-                let outcome = try await run(past)
-                outage = past.outage
+            for plan in try plans(moment) {
+                announce(plan)
+                seen.source += (seen.source.isEmpty ? "" : " and ") + plan.name
+                let outcome = try await run(plan)
+                outage = plan.outage
                 seen.took = max(seen.took, outcome.took)
                 last = outcome
             }
@@ -89,7 +89,7 @@ package struct DrillJob: Sendable {
         }
     }
 
-    private func run(_ past: PastSnapshot) async throws(OperatorError) -> RestoreDrill.Outcome {
+    private func run(_ plan: RestorePlan) async throws(OperatorError) -> RestoreDrill.Outcome {
         defer { try? cluster.disk.removeAll(folder) }
         try onDisk { () throws(DiskError) in
             try cluster.disk.removeAll(folder)
@@ -97,10 +97,10 @@ package struct DrillJob: Sendable {
         }
         do throws(OperatorError) {
             let log = place.path + "/member.log"
-            return try await drill.run(past, in: folder, log: log) { tell($0) }
+            return try await drill.run(plan, in: folder, log: log) { tell($0) }
         } catch {
             // Mark the damaged objects in the store, so that no restore relies on them.
-            if error.code == .damaged { try past.verify { tell($0) } }
+            if error.code == .damaged { try plan.verify { tell($0) } }
             throw error
         }
     }
@@ -116,30 +116,21 @@ package struct DrillJob: Sendable {
         }
     }
 
-    private func pasts(
+    private func plans(
         _ moment: PointInTime?
-    ) throws(OperatorError) -> [PastSnapshot] {
+    ) throws(OperatorError) -> [RestorePlan] {
         tell("listing restore points")
         let spec = record.accepted.spec.backup
-        let series = try BackupSeries(of: cluster.name, spec)
-        let uploaded = cluster.lastUpload(to: spec)
-        let contents = try storing { () throws(StoreError) in try series.contents() }
-        let moments =
-            moment.map { [$0] } ?? [PointInTime("latest")]
-            + [contents.randomMoment(of: record.uid)].compactMap(\.self)
-        let pasts = try moments.map { moment throws(OperatorError) in
-            try PastSnapshot(
-                at: moment,
-                in: contents,
-                series,
-                spec,
-                uid: record.uid,
-                cluster,
-                uploaded: uploaded
-            )
+        let store = KeyedSeries(try BackupSeries(of: cluster.name, spec), spec)
+        let search = try StoreSearch(store, uid: record.uid, known: cluster)
+        var plans = [try search.plan(for: moment ?? PointInTime("latest"))]
+        if moment == nil, let random = search.contents.randomMoment(of: record.uid) {
+            let plan = try search.plan(for: random)
+            // Such a point was never promised, and says nothing about the others.
+            if (try? plan.checkUsers()) != nil { plans.append(plan) }
         }
         // The random point may be the latest one.
-        return pasts.count == 2 && pasts[0].name == pasts[1].name ? [pasts[0]] : pasts
+        return plans.count == 2 && plans[0].name == plans[1].name ? [plans[0]] : plans
     }
 }
 

@@ -1,5 +1,4 @@
 import Adapters
-import Backup
 package import ClusterAPI
 package import ClusterModel
 package import Controller
@@ -27,7 +26,8 @@ package final class RestoreDrill: Sendable {
     private let runner: ToolRunner
     private let tools: MemberTools
     private let snapshots: SnapshotReader
-    private let memberBinary: String?
+    private let spec: ClusterSpec?
+    private let record: ClusterRecord?
     private let program: String
     private let isEtcd: Bool
     /// False for a pinned `etcd-member` that runs without TLS, because it may predate it.
@@ -36,12 +36,13 @@ package final class RestoreDrill: Sendable {
     private let process = Mutex<ToolProcess?>(nil)
 
     /// - Parameters:
+    ///   - spec: Nil if no cluster is to get the data.
     ///   - record: The cluster's record, to use its members' binary; nil to use the one that
-    ///     `engine` names.
+    ///     `spec` names.
     ///   - root: The state directory that holds the members' binaries; nil if unknown.
     ///   - memberBinary: Nil selects the `etcd-member` next to this binary.
     package init(
-        of engine: ClusterSpec.Engine,
+        of spec: ClusterSpec?,
         _ record: ClusterRecord? = nil,
         in root: String? = nil,
         memberBinary: String?
@@ -56,7 +57,8 @@ package final class RestoreDrill: Sendable {
         runner = ToolRunner(events: events)
         tools = MemberTools(events: events, programs: programs, disk: FileDisk())
         snapshots = try SnapshotReader(memberBinary: memberBinary)
-        self.memberBinary = memberBinary
+        (self.spec, self.record) = (spec, record)
+        let engine = (spec ?? ClusterSpec()).engine
         if let record, let launch = record.members.compactMap({ $0.lastGood ?? $0.launch }).last {
             // The installed program builds the data, and an older one may not read it.
             program =
@@ -90,35 +92,50 @@ package final class RestoreDrill: Sendable {
     ///   - log: A file for the member's output.
     /// - Throws: `damaged` if the store does not have the data that was saved.
     package func run(
-        _ past: PastSnapshot,
+        _ plan: RestorePlan,
         in folder: String,
         log: String,
         tell: (String) -> Void
     ) async throws(OperatorError) -> Outcome {
-        try past.checkForGap()
+        try await run(plan, nil, in: folder, log: log, tell: tell)
+    }
+
+    package func run(_ file: FileSnapshot, in folder: String, log: String, tell: (String) -> Void)
+        async throws(OperatorError) -> Outcome
+    {
+        let fetch: RestorePlan.FetchOutside = { _, path throws(OperatorError) in
+            try await file.write(to: path, verifies: true) { _ in }
+        }
+        let plan = RestorePlan(SnapshotSource.file(file.name))
+        do throws(OperatorError) {
+            return try await run(plan, fetch, in: folder, log: log, tell: tell)
+        } catch {
+            throw ClusterSnapshot.file(file).rename(folder + "/past.db", of: folder, in: error)
+        }
+    }
+
+    private func run(
+        _ plan: RestorePlan,
+        _ outside: RestorePlan.FetchOutside?,
+        in folder: String,
+        log: String,
+        tell: (String) -> Void
+    ) async throws(OperatorError) -> Outcome {
+        try plan.checkForGap()
+        try plan.checkUsers()
         let begun = monotonicNow()
-        try checkRoom(for: past, in: folder)
-        let path = folder + "/past.db"
-        try await past.write(to: path, memberBinary: memberBinary, tell: tell)
-        tell("checking \(past.name)")
-        let facts = try await snapshots.facts(of: path)
-        if past.isBackup, facts.hash != past.backup.hash {
-            throw OperatorError(
-                .damaged,
-                "\(past.name) does not match the hash in its manifest"
-            )
+        let (path, work) = (folder + "/past.db", folder + "/replay")
+        var replay = Replay(path: path, work: work, disk: FileDisk(), snapshots: snapshots)
+        // For the restored database, and the member's WAL.
+        (replay.roomAfter, replay.reserve) = ({ 2 * $0 }, .backups)
+        let written = try await plan.write(with: replay, outside: outside, tell: tell)
+        tell("checking \(plan.name)")
+        let facts = try await written.facts(of: path, snapshots)
+        // The operator never restores an external etcd.
+        if let spec, !spec.isExternal {
+            try await tools.traits(of: path).checkAuthentication(of: plan.name, spec, record)
         }
-        tell("restoring \(past.name) into a temporary member")
-        // Check again: after replaying the log, the snapshot may be far larger than the backup.
-        try onDisk { () throws(DiskError) in
-            let size = try FileDisk().status(path)?.size ?? 0
-            try FileDisk().checkRoom(
-                for: 2 * size,
-                to: "restore \(past.name) in",
-                folder,
-                leaving: .backups
-            )
-        }
+        tell("restoring \(plan.name) into a temporary member")
         let member = try TemporaryMember(
             "drill",
             on: folder + "/data",
@@ -129,7 +146,7 @@ package final class RestoreDrill: Sendable {
                 snapshot: path,
                 salvaged: .init(
                     snapshot: path,
-                    hasHash: try hasHash(path),
+                    hasHash: written.hasHash,
                     revision: facts.hashRevision,
                     bump: 0
                 ),
@@ -145,7 +162,7 @@ package final class RestoreDrill: Sendable {
         )
         try start(member, log: log)
         defer { abandon() }
-        try await compare(member, facts, past.name, log: log)
+        try await compare(member, facts, plan.name, log: log)
         let took = monotonicNow() - begun
         return Outcome(
             revision: facts.hashRevision,
@@ -153,25 +170,6 @@ package final class RestoreDrill: Sendable {
             hash: facts.hash,
             took: .seconds(took.components.seconds + 1)
         )
-    }
-
-    /// Checks for space for the download, the restored database, and the member's WAL.
-    private func checkRoom(for past: PastSnapshot, in folder: String) throws(OperatorError) {
-        let size = 3 * past.backup.snapshot.size
-        try onDisk { () throws(DiskError) in
-            try FileDisk().checkRoom(
-                for: size,
-                to: "restore \(past.name) in",
-                folder,
-                leaving: .backups
-            )
-        }
-    }
-
-    private func hasHash(_ path: String) throws(OperatorError) -> Bool {
-        let file = try onDisk { () throws(DiskError) in try FileDisk().open(path, .read) }
-        defer { file.close() }
-        return try SnapshotTrailer.isThere(in: file)
     }
 
     private func start(_ member: TemporaryMember, log: String) throws(OperatorError) {

@@ -136,8 +136,10 @@ extension BackupJob {
                     all = try memory.list(series, of: record, checking: check)
                 }
                 // One of two stores that was emptied is refilled instead.
-                if !isEmptied, series.secondary == nil {
-                    let place = cluster.writerPlace.description
+                let place = cluster.writerPlace.description
+                let isLost = series.secondary == nil && memory.fence?.isLost(in: all, place) == true
+                memory.isEmptied = isLost && !isEmptied ? true : nil
+                if memory.isEmptied == true {
                     try memory.fence?.check(in: all, series, place: place)
                 }
                 return withoutDuplicateStore(all, series, &memory)

@@ -16,6 +16,8 @@ package struct BackupJob: Sendable {
         package var cause = Backup.Cause.manual
         /// See `Backup.isAutomatic`.
         package var isAutomatic = false
+        /// See `Backup.isExtra`.
+        package var isExtra = false
         /// Take ownership of the backup location: any other operator that wrote there is gone,
         /// and this cluster replaces the others with its name.
         package var seizes = false
@@ -170,7 +172,8 @@ package struct BackupJob: Sendable {
 
         let resumed = try resumableBackup(order, fence, ring)
         // This backup may not satisfy a later request from the delta log for a full backup.
-        let need = resumed == nil ? LogDirectory(of: directory).observation()?.need : nil
+        let log = LogDirectory(of: directory).observation()
+        let need = resumed == nil ? log?.need : nil
         let (backup, object) =
             if let resumed { resumed } else {
                 try await prepare(order, record, fence, ring, contents, memory, history, number)
@@ -195,6 +198,9 @@ package struct BackupJob: Sendable {
             }
         }
         memory.answered = need ?? memory.answered
+        if resumed == nil {
+            memory.loggedBytes = log?.incarnation == record.incarnation ? log?.bytes : nil
+        }
         try clean()
         memory.add(backup)
         memory.unusable = nil
@@ -218,6 +224,7 @@ package struct BackupJob: Sendable {
         let known = try? StateFile.load(Backup.self, at: directory.spool + "/backup.json", on: disk)
         if let backup = known, !backup.isTooNew, order.cause == .scheduled || order.request != nil,
             backup.cause == order.cause, backup.request == order.request,
+            backup.isExtra ?? false == order.isExtra,
             backup.timelineName == fence.timelineName, backup.epoch == fence.epoch,
             // It may have been packed before an encryption key was configured.
             backup.keyID == ring.sealingKey,
@@ -318,6 +325,7 @@ package struct BackupJob: Sendable {
         backup.defaults = record.defaults
         memory.number(&backup, after: contents)
         if order.isAutomatic { backup.isAutomatic = true }
+        if order.isExtra { backup.isExtra = true }
         backup.origin = record.origin
         backup.requests = memory.fulfilledRequests(ownUID: record.uid)
         backup.historyNumber = historyNumber

@@ -32,7 +32,8 @@ extension BackupSeries {
         var probed: Set<String> = []
         // A backup that cannot be read must not count towards retention and displace one that can.
         while verdicts.contains(where: { !$0.isKept }) {
-            let kept = verdicts.filter(\.isKept).map(\.backup).suffix(BackupSeries.maxProbes)
+            let counted = verdicts.filter { $0.isKept && $0.backup.isExtra != true }
+            let kept = counted.map(\.backup).suffix(BackupSeries.maxProbes)
             let untested = kept.filter { !probed.contains($0.name) }
             if untested.isEmpty { break }
             for backup in untested {
@@ -251,6 +252,7 @@ extension BackupSeries.Contents {
             needed: needed,
             restoreTime: record.undoableSince,
             isContinuous: spec.continuous.isEnabled,
+            logWindow: spec.continuous.window,
             expiresTimelines: record.defaults.expiresTimelines
         )
     }

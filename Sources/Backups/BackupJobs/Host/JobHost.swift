@@ -32,6 +32,8 @@ package struct JobHost: Sendable {
     }
     /// Whether a backup slows down for a busy cluster.
     package var throttles = true
+    /// How many bytes each one of the delta log counts for. A simulated log is tiny.
+    package var weightOfLog: Int64 = 1
     /// Replaces the stores that specs name.
     package var store: (@Sendable (ClusterSpec.Backup.Store) -> any ObjectStore)?
     package var members: @Sendable (ClusterDirectory) -> any JobMembers = { cluster in

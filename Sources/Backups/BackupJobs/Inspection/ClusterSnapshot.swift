@@ -16,28 +16,39 @@ package enum ClusterSnapshot {
         }
     }
 
-    case past(PastSnapshot)
+    case past(RestorePlan)
     case present(PresentSnapshot)
     case file(FileSnapshot)
 
     /// The name for messages.
     package var name: String {
         switch self {
-        case .past(let past): past.name
+        case .past(let plan): plan.name
         case .present: "the current data"
-        case .file(let file): file.path
+        case .file(let file): file.name
         }
     }
 
     /// Writes the data as a snapshot file that etcd's own tools can read.
     ///
-    /// - Parameter path: A file that does not exist yet. A failure leaves no file behind.
-    package func write(to path: String, tell: (String) -> Void) async throws(OperatorError) {
+    /// - Parameters:
+    ///   - path: A file that does not exist yet. A failure leaves no file behind.
+    ///   - keptBytes: See `Replay.keptBytes`.
+    package func write(to path: String, keptBytes: Int64 = 0, tell: (String) -> Void)
+        async throws(OperatorError)
+    {
         switch self {
-        case .past(let past): try await past.write(to: path, tell: tell)
+        case .past(let plan): try await plan.write(to: path, keptBytes: keptBytes, tell: tell)
         case .present(let present): try await present.write(to: path, tell: tell)
         case .file(let file): try await file.write(to: path, verifies: true, tell: tell)
         }
+    }
+
+    /// The size up to which a replayed snapshot keeps its history, for a user who looks at that.
+    var inspectedBytes: Int64 { 2 * backupSize + (64 << 20) }
+
+    private var backupSize: Int64 {
+        if case .past(let plan) = self { plan.backup?.snapshot.size ?? 0 } else { 0 }
     }
 
     /// Puts this snapshot's name for `path` in a tool's error. The user does not know `folder`.
@@ -57,7 +68,7 @@ package enum ClusterSnapshot {
         if case .file(let file) = self {
             try await file.write(to: path, verifies: false, tell: tell)
         } else {
-            try await write(to: path, tell: tell)
+            try await write(to: path, keptBytes: inspectedBytes, tell: tell)
         }
         tell("reading the keys")
         do throws(OperatorError) {
@@ -77,16 +88,14 @@ package enum ClusterSnapshot {
     {
         var limit = Int64.max
         // A mebibyte fits under any practical quota.
-        if case .past(let past) = self {
-            limit = max(past.backup.snapshot.size, (quota ?? 0) / 2, 1 << 20)
-        }
-        let (disk, work) = (host.disk, PastSnapshot.workPath(of: path))
+        if case .past = self { limit = max(backupSize, (quota ?? 0) / 2, 1 << 20) }
+        let (disk, work) = (host.disk, RestorePlan.workPath(of: path))
         try onDisk { () throws(DiskError) in
             guard try disk.status(work) == nil else {
                 throw DiskError(.alreadyExists, "create", work, reason: "it already exists")
             }
         }
-        try await write(to: path, tell: tell)
+        try await write(to: path, keptBytes: limit, tell: tell)
         do throws(OperatorError) {
             tell("checking the size and the alarms")
             let output = work + "/compacted.db"
@@ -147,9 +156,13 @@ package enum ClusterSnapshot {
         if case .past(let from) = self, case .past(let to) = other,
             let later = from.coveringBoth(to)
         {
-            old = try await later.fetchForComparison(to: first, tell: tell)
-            new = old
+            let (files, compacted) = try await later.fetchForComparison(to: first, tell: tell)
+            (old, new) = (files, files)
             (old.revision, new.revision) = (from.revision, to.revision)
+            if from.revision < compacted { old = try await fetch(spans, to: second, tell: tell) }
+            if to.revision < compacted {
+                new = try await other.fetch(spans, to: second, tell: tell)
+            }
         } else {
             old = try await fetch(spans, to: first, tell: tell)
             new = try await other.fetch(spans, to: second, tell: tell)
@@ -164,11 +177,11 @@ package enum ClusterSnapshot {
     }
 
     /// Fetches at least the keys in `spans`.
-    private func fetch(_ spans: [KeySpan], to path: String, tell: (String) -> Void)
+    func fetch(_ spans: [KeySpan], to path: String, tell: (String) -> Void)
         async throws(OperatorError) -> ComparedFiles
     {
         switch self {
-        case .past(let past): return try await past.fetchForComparison(to: path, tell: tell)
+        case .past(let plan): return try await plan.fetchForComparison(to: path, tell: tell).files
         case .present(let present):
             return try await present.fetch(spans, to: path, tell: tell).files
         case .file(let file):

@@ -1,4 +1,5 @@
 import Adapters
+import Backup
 import CLinux
 import ClusterModel
 package import Controller
@@ -87,7 +88,7 @@ package final class SnapshotServer: Sendable {
         tell: (String) -> Void
     ) async throws(OperatorError) -> String {
         let (disk, path) = (FileDisk(), folder + "/snapshot.db")
-        guard case .past(let past) = snapshot, past.legs.isEmpty else {
+        guard case .past(let plan) = snapshot, plan.revision >= plan.backup?.revision ?? 0 else {
             try await snapshot.write(to: path, tell: tell)
             tell("loading \(snapshot.name)")
             try onDisk { () throws(DiskError) in
@@ -96,17 +97,19 @@ package final class SnapshotServer: Sendable {
             }
             return path
         }
-        try await past.base.write(to: path, tell: tell)
-        let (work, staged) = (PastSnapshot.workPath(of: path), folder + "/staged")
-        let replay = Replay(path: path, work: work, disk: disk, snapshots: try host.snapshots(nil))
-        let segments = try past.fetchSegments(with: replay, tell: tell)
+        var replay = try Replay(beside: path)
+        (replay.keptBytes, replay.isDurable) = (snapshot.inspectedBytes, false)
+        try await plan.fetch(into: &replay, tell: tell)
+        try replay.beginRound()
+        try replay.add(users: plan.users?.replacement)
+        let (work, staged) = (replay.work, folder + "/staged")
         tell("loading \(snapshot.name)")
         let log = folder + "/stage.log"
         try await tools.stage(
             staged,
             snapshot: path,
-            segments: segments,
-            upTo: past.revision,
+            segments: replay.segments,
+            upTo: plan.revision,
             log: log
         )
         try onDisk { () throws(DiskError) in

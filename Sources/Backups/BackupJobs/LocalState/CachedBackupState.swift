@@ -12,8 +12,14 @@ struct CachedBackupState: Hashable, Codable, JobOutcome {
     var isReadOnly: Bool?
     /// See `BackupObservation.ledgerVersion`.
     var ledgerVersion: Int?
-    /// The manifests without their cluster resources, oldest first.
+    /// The newest brief manifests, oldest first.
     var backups: [Backup] = []
+    /// The number of backups before those; nil if there are none.
+    var olderBackups: Int?
+    /// True if the last listing found nothing of what this operator had written.
+    var isEmptied: Bool?
+    /// `LogObservation.bytes` when the last backup started.
+    var loggedBytes: Int64?
     /// The highest `Backup.counter` of each timeline, in any store so far.
     var counters: [String: Int]?
     /// The backups that an `EtcdBackup` requested, by its name. Entries outlive deleted backups, so
@@ -86,9 +92,10 @@ struct CachedBackupState: Hashable, Codable, JobOutcome {
         for backup in contents.backups + contents.damaged { count(backup) }
         looked = host.clocks.wallNow()
         if all.omitted.isEmpty { listedAll = looked }
-        backups = contents.kept.suffix(CachedBackupState.maxBackups).map(\.brief)
         // Limit the number of entries, so that the state file stays within its maximum size.
-        let room = CachedBackupState.maxBackups - backups.count
+        let (kept, room) = (contents.kept, CachedBackupState.maxBackups)
+        backups = kept.suffix(room).map(\.brief)
+        olderBackups = kept.count > room ? kept.count - room : nil
         if contents.outage == nil {
             lost = contents.lost.suffix(room).map(\.brief)
             problems = contents.problems
@@ -268,15 +275,5 @@ struct CachedBackupState: Hashable, Codable, JobOutcome {
     mutating func forgetLost() {
         for backup in lost ?? [] { problems[backup.name] = nil }
         lost = nil
-    }
-}
-
-extension Backup {
-    /// Without the fields that only a restore needs.
-    fileprivate var brief: Backup {
-        var brief = self
-        (brief.resource, brief.origin, brief.users, brief.requests) = (nil, nil, nil, nil)
-        brief.defaults = nil
-        return brief
     }
 }

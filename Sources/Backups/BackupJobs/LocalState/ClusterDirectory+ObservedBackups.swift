@@ -17,12 +17,14 @@ extension ClusterDirectory {
         guard let place = spec.place else { return nil }
         let memory = backups.memory().forStores(of: spec)
         var seen = BackupObservation(store: place)
-        seen.count = memory.backups.count
         // If the clock was set back, the newest backup does not have the latest time.
         let limit = host.clocks.wallNow().advanced(by: .seconds(300))
         let incarnation = memory.backups.map(\.incarnation).max()
         let ofIncarnation = memory.backups.filter { $0.incarnation == incarnation }
-        let last = ofIncarnation.inOrder(upTo: limit).last
+        let ordered = ofIncarnation.inOrder(upTo: limit)
+        let last = ordered.last
+        seen.lastExtra = ordered.last { $0.isExtra == true }?.time
+        if last?.isExtra == true { seen.lastRegular = ordered.last { $0.isExtra != true }?.time }
         seen.last = last.map(BackupObservation.Summary.init)
         seen.last?.generation = ofIncarnation.compactMap(\.generation).max() ?? 0
         seen.requested = memory.requested ?? [:]
@@ -34,9 +36,9 @@ extension ClusterDirectory {
             seen.isUnguarded = store.fence?.isEnforced == false
             return seen
         }
-        if let schedule = spec.schedule, let last = seen.last {
+        if let schedule = spec.schedule, let time = seen.lastRegular ?? seen.last?.time {
             let offset = schedule.offsets(defaultZone: spec.timeZone)
-            seen.next = spread.next(schedule, after: last.time, zone: offset)
+            seen.next = spread.next(schedule, after: time, zone: offset)
             seen.afterNext = seen.next.flatMap { spread.next(schedule, after: $0, zone: offset) }
         }
         seen.drill = backups.drill
@@ -81,6 +83,13 @@ extension ClusterDirectory {
         let log = LogDirectory(of: backups)
         seen.answered = memory.answered
         (seen.log, seen.isFollowed) = (log.observation(), log.place.underWay() != nil)
+        // The log's writer finds it long before the next store check.
+        let isFound =
+            seen.isFollowed && seen.log?.failure?.contains(BackupSeries.emptiedWords) == true
+        seen.isEmptied = isFound ? true : memory.isEmptied
+        seen.count = seen.isEmptied == true ? 0 : memory.backups.count + (memory.olderBackups ?? 0)
+        // The count of bytes starts again if the log's state is lost.
+        seen.logSinceLast = seen.log?.bytes.map { max(0, $0 - (memory.loggedBytes ?? 0)) }
         seen.divergence = log.divergence
         seen.logLoss = memory.loss
         seen.closedGap = memory.closedGap

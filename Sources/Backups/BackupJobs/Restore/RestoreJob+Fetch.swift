@@ -6,41 +6,27 @@ import Controller
 import DiskIO
 import ProcessesAndFiles
 
-// Writes a snapshot file from a backup, a URL, a file or a data directory.
+// Writes a snapshot file from a URL, a file or a data directory.
 extension RestoreJob {
-    func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
+    private func open(_ path: String, _ mode: OpenMode) throws(OperatorError) -> any DiskFile {
         try onDisk { () throws(DiskError) in try cluster.disk.open(path, mode) }
     }
 
-    /// Fetches a backup from its store, unsynced. Returns whether the snapshot has its checksum.
-    func fetch(
-        _ backup: Backup,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup,
-        to target: any DiskFile
-    ) throws(OperatorError) -> Bool {
-        let ring = try spec.keyRing()
-        try onDisk { () throws(DiskError) in try checkRoom(toCome: 2 * backup.snapshot.size) }
-        do throws(OperatorError) {
-            try storing { () throws(StoreError) in
-                try series.fetch(backup, ring, to: target) { done in
-                    tell("fetching \(backup.name)", done, of: backup.object.size)
-                }
-            }
-        } catch {
-            // The store records the damage, so that `latest` skips this backup next time.
-            if error.code == .damaged {
-                place.tell("rereading \(backup.name) to confirm that it is damaged")
-                _ = try? series.verify(backup, in: BackupSeries.Contents(), ring)
-            }
-            throw error
+    /// Returns whether the snapshot has its checksum.
+    func fetch(_ source: SnapshotSource, _ record: ClusterRecord?, to path: String)
+        async throws(OperatorError) -> Bool
+    {
+        switch source {
+        case .data(let data): return try await salvage(data, record, to: path)
+        case .web(let file): return try download(file, to: path)
+        case .file(let file):
+            place.tell("copying \(file)")
+            return try extract(file, named: file, to: path)
         }
-        return try SnapshotTrailer.isThere(in: target, isRight: true)
     }
 
     /// Downloads and decompresses a snapshot. Returns whether it has its checksum.
-    func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
-        let work = place.path + "/work"
+    private func download(_ file: WebFile, to path: String) throws(OperatorError) -> Bool {
         let received = work + "/download"
         try onDisk { () throws(DiskError) in try cluster.disk.createDirectory(work) }
         let target = try open(received, .create)
@@ -74,12 +60,12 @@ extension RestoreJob {
         return hasHash
     }
 
-    private func tell(_ what: String, _ done: Int64, of total: Int64? = nil) {
-        if let text = pace.text(what, done, of: total) { place.tell(text) }
+    private func tell(_ what: String, _ done: Int64) {
+        if let text = pace.text(what, done, of: nil) { place.tell(text) }
     }
 
     /// Copies a snapshot file, decompressing it if needed. Returns whether it has its checksum.
-    func extract(
+    private func extract(
         _ source: String,
         named name: String,
         to path: String
@@ -102,7 +88,7 @@ extension RestoreJob {
 
     /// Creates a snapshot of everything in a member's data directory, without modifying the
     /// directory. Returns whether the snapshot has its checksum.
-    func salvage(
+    private func salvage(
         _ data: String,
         _ record: ClusterRecord?,
         to path: String
@@ -110,7 +96,6 @@ extension RestoreJob {
         place.tell("copying \(data)")
         let claim = try DataClaim(data: data, on: cluster.disk, toRead: true)
         defer { claim.release() }
-        let work = place.path + "/work"
         defer { try? cluster.disk.removeAll(work + "/data") }
         do throws(DiskError) {
             try checkRoom(toCome: 3 * (try cluster.disk.size(of: data)))
@@ -149,9 +134,13 @@ extension RestoreJob {
         return nil
     }
 
-    /// Checks for free space for `size` more bytes and for saving the current data. Running out
-    /// after all members have been stopped would be too late.
     private func checkRoom(toCome size: Int64) throws(DiskError) {
+        let need = size + (try roomToSaveCurrentData())
+        try cluster.disk.checkRoom(for: need, to: "restore in", cluster.path)
+    }
+
+    /// To run out of it after all members have been stopped would be too late.
+    func roomToSaveCurrentData() throws(DiskError) -> Int64 {
         var largest: Int64 = 0
         // A recovery that is waiting for this job may have saved the current data already.
         if (try? cluster.record())?.activity.recovery?.salvaged == nil {
@@ -159,7 +148,7 @@ extension RestoreJob {
                 largest = max(largest, try cluster.disk.size(of: data))
             }
         }
-        try cluster.disk.checkRoom(for: size + 3 * largest, to: "restore in", cluster.path)
+        return 3 * largest
     }
 
     private func memberData() throws(DiskError) -> [String] {

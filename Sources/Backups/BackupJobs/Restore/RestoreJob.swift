@@ -69,6 +69,7 @@ package struct RestoreJob: Sendable {
     }
 
     var place: JobDirectory { cluster.restorePlace }
+    var work: String { place.path + "/work" }
 
     package func run(_ wanted: ClusterSpec.Restore) async throws(OperatorError) {
         let lock = try place.hold("another process is already preparing a restore")
@@ -103,8 +104,8 @@ package struct RestoreJob: Sendable {
     /// Removes the files of a failed attempt: members need the space, and there may be no retry.
     /// Keeps the tools' logs.
     private func drop(_ prepared: PreparedRestore) {
-        let work = ["deltas", "download", "past.db", "past.db.part"].map { "work/\($0)" }
-        for name in ["snapshot-\(prepared.tried.fileName).db"] + work {
+        let parts = ["deltas", "download", "past.db", "past.db.part"].map { "work/\($0)" }
+        for name in ["snapshot-\(prepared.tried.fileName).db"] + parts {
             try? cluster.disk.removeAll("\(place.path)/\(name)")
         }
     }
@@ -121,41 +122,34 @@ package struct RestoreJob: Sendable {
     ) async throws(OperatorError) {
         let record = try cluster.record()
         prepared.generation = record?.accepted.metadata.generation
-        if let record, prepared.failures == 0 { await awaitFlush(of: wanted, record) }
         place.tell("locating the restore source")
         let search = RestoreSearch(state: state, cluster: cluster)
-        let (source, past) = try search.source(of: wanted, record)
-        if case .nothing = source { return }
+        let (found, past) = try await cluster.whenSaved(wanted, tell: { place.tell($0) }) {
+            () throws(OperatorError) in try search.plan(for: PointInTime(wanted), record)
+        }
+        guard let plan = found else { return }
         prepared.past = past
         // An etcd left by an earlier attempt may still use its copy (safety rule 12).
         try await stopOrphans(place.path)
         try clean(of: record)
         let name = "snapshot-\(prepared.tried.fileName).db"
         let path = "\(place.path)/\(name)"
-        prepared.revision = try await write(source, to: path, record, &prepared)
+        try prepared.describe(plan)
+        let written = try await plan.write(
+            with: try replay(on: path),
+            outside: { source, path throws(OperatorError) in
+                try await fetch(source, record, to: path)
+            },
+            tell: { place.tell($0) }
+        )
+        prepared.hasHash = written.hasHash
+        prepared.revision = try await written.facts(of: path, snapshots).hashRevision
         let traits = try await tools.traits(of: path)
         try await checkEngine(canServe: traits, prepared)
-        try inherit(traits.managedUsers, from: source, record, &prepared)
+        try inherit(traits.managedUsers, from: plan, record, &prepared)
         (prepared.leases, prepared.accounts) = (traits.leases, traits.accounts)
         prepared.size = try onDisk { () throws(DiskError) in try cluster.disk.status(path)?.size }
         prepared.snapshot = "restore/\(name)"
-    }
-
-    /// A point of the last few seconds is not in the delta log before its next flush.
-    private func awaitFlush(of wanted: ClusterSpec.Restore, _ record: ClusterRecord) async {
-        let continuous = record.accepted.spec.backup.continuous
-        guard continuous.isEnabled, record.permits(.backups), wanted.timeline == nil,
-            !wanted.isAhead(of: clocks.wallNow())
-        else { return }
-        for _ in 0..<continuous.flushInterval.components.seconds + 5 {
-            let log = LogDirectory(of: cluster.backups).observation(of: record)
-            let lacksTime = wanted.time.map { $0 >= log.time ?? $0 } ?? false
-            guard lacksTime || wanted.revision ?? 0 > log.saved ?? log.revision,
-                log.failure == nil, !Task.isCancelled
-            else { return }
-            place.tell("waiting for the delta log's next flush")
-            await host.sleep(.seconds(1), nil)
-        }
     }
 
     /// Records the users in the restored data that this cluster has not declared.
@@ -163,18 +157,16 @@ package struct RestoreJob: Sendable {
     /// - Parameter marked: The users that have the operator's role in that data.
     private func inherit(
         _ marked: [String],
-        from source: RestoreSource,
+        from plan: RestorePlan,
         _ record: ClusterRecord?,
         _ prepared: inout PreparedRestore
     ) throws(OperatorError) {
         var ledger = UserLedger(names: marked)
-        var base = source
-        while case .repeated(let first, _) = base { base = first }
-        if case .backup(let past) = base {
+        if let base = plan.listed {
             // A timeline without a backup has the users of the backup that it began with.
-            let (uid, ring) = (past.backup.uid, try past.spec.keyRing())
+            let (uid, ring) = (base.backup.uid, try base.store.spec.keyRing())
             let stored = try storing { () throws(StoreError) in
-                try past.series.ledger(of: uid, for: record?.uid, in: past.contents, ring)
+                try base.store.series.ledger(of: uid, for: record?.uid, in: base.contents, ring)
             }
             ledger = stored.ledger?.inheriting(ledger) ?? ledger
             if let problem = stored.problem { prepared.source += " (\(problem))" }
@@ -183,99 +175,19 @@ package struct RestoreJob: Sendable {
         prepared.ledger = ledger.isEmpty ? nil : ledger
     }
 
-    /// Writes the source's snapshot, describes it in `prepared`, and returns its last revision.
-    private func write(
-        _ source: RestoreSource,
-        to path: String,
-        _ record: ClusterRecord?,
-        _ prepared: inout PreparedRestore
-    ) async throws(OperatorError) -> Int64 {
-        switch source {
-        case .nothing: fatalError("a restore needs a source")
-        case .backup(let past): return try await write(past, to: path, &prepared)
-        case .repeated(let first, let rest):
-            let revision = try await write(first, to: path, record, &prepared)
-            guard revision == rest.origin.dataRevision else {
-                throw OperatorError(
-                    .refused,
-                    "\(prepared.source) has changed since timeline \(rest.origin.timeline) began",
-                    remedy: "choose the data to restore with `\(cliName) restore`"
-                )
-            }
-            prepared.parent = rest.point
-            prepared.completeUntil = rest.legs.last?.segments.last?.time ?? rest.origin.began
-            prepared.source = rest.point.describe(basedOn: prepared.source)
-            if let caveat = rest.caveat { prepared.source += " (\(caveat))" }
-            guard let series = rest.series, let record, !rest.legs.isEmpty else { return revision }
-            let spec = record.accepted.spec.backup
-            try await replay(on: path).apply(rest.legs, after: revision, series, spec) {
-                place.tell($0)
-            }
-            prepared.hasHash = true
-        case .data(let data):
-            prepared.source = data
-            prepared.hasHash = try await salvage(data, record, to: path)
-        case .file(let file):
-            prepared.source = file
-            place.tell("copying \(file)")
-            prepared.hasHash = try extract(file, named: file, to: path)
-        case .web(let file):
-            prepared.source = file.place
-            prepared.hasHash = try download(file, to: path)
-        }
-        place.tell("checking \(prepared.source)")
-        return try await snapshots.facts(of: path).hashRevision
-    }
-
-    private func write(
-        _ past: PastSnapshot,
-        to path: String,
-        _ prepared: inout PreparedRestore
-    ) async throws(OperatorError) -> Int64 {
-        let backup = past.backup
-        prepared.source = past.source
-        prepared.backup = backup.name
-        (prepared.asOf, prepared.usersAsOf) = (backup.time, past.usersTime)
-        prepared.completeUntil = try past.completeUntil()
-        (prepared.parent, prepared.unreadStore) = (past.point, past.outage?.place)
-        prepared.ancestors = past.contents.origins[past.point.timeline]?.ancestors
-        do {
-            let file = try open(path, .create)
-            defer { file.close() }
-            prepared.hasHash = try fetch(backup, past.series, past.spec, to: file)
-            place.tell("checking backup \(backup.name)")
-            let (_, checked) = try await concurrently { () throws(OperatorError) in
-                try onDisk { () throws(DiskError) in try file.sync() }
-            } and: {
-                await check(path)
-            }
-            let facts = try checked.get()
-            guard facts.hash == backup.hash else {
-                let what = "backup \(backup.name) does not match the hash in its manifest"
-                throw OperatorError(.damaged, what)
-            }
-            if past.isBackup { return facts.hashRevision }
-        }
-        try await past.complete(with: replay(on: path)) { place.tell($0) }
-        return try await snapshots.facts(of: path).hashRevision
-    }
-
-    private func check(_ path: String) async -> Result<SnapshotFacts, OperatorError> {
-        do {
-            return .success(try await snapshots.facts(of: path))
-        } catch {
-            return .failure(error)
-        }
-    }
-
-    func replay(on path: String) -> Replay {
-        Replay(path: path, work: place.path + "/work", disk: cluster.disk, snapshots: snapshots)
+    private func replay(on path: String) throws(OperatorError) -> Replay {
+        var replay = Replay(path: path, work: work, disk: cluster.disk, snapshots: snapshots)
+        let saving = try onDisk { () throws(DiskError) in try roomToSaveCurrentData() }
+        // The member that is built from the snapshot takes as much again.
+        replay.roomAfter = { $0 + saving }
+        replay.marksDamage = true
+        return replay
     }
 
     /// Removes the leftovers of earlier attempts. Keeps already prepared snapshots, which a restore
     /// may start using at any time.
     private func clean(of record: ClusterRecord?) throws(OperatorError) {
-        try DataClaim(data: place.path + "/work/data", on: cluster.disk).release()
+        try DataClaim(data: work + "/data", on: cluster.disk).release()
         let used = [cluster.preparedRestore(), record?.activity.recovery?.restore]
             .compactMap { $0?.snapshot.split(separator: "/").last }
         try onDisk { () throws(DiskError) in
@@ -283,8 +195,16 @@ package struct RestoreJob: Sendable {
             where old.hasPrefix("snapshot") && !used.contains(where: old.hasPrefix) {
                 try cluster.disk.remove("\(place.path)/\(old)")
             }
-            try cluster.disk.removeAll(place.path + "/work")
+            try cluster.disk.removeAll(work)
         }
+    }
+}
+
+extension PreparedRestore {
+    fileprivate mutating func describe(_ plan: RestorePlan) throws(OperatorError) {
+        (source, parent, unreadStore) = (plan.source, plan.point, plan.outage?.place)
+        (backup, asOf, usersAsOf) = (plan.backup?.name, plan.backup?.time, plan.usersTime)
+        (completeUntil, ancestors) = (try plan.completeUntil(), plan.ancestors)
     }
 }
 

@@ -1,62 +1,21 @@
 import Adapters
 import Backup
-import ClusterAPI
+package import ClusterAPI
 import ClusterModel
-import Controller
+package import Controller
 import DiskIO
-import ProcessesAndFiles
+package import ProcessesAndFiles
 
-enum RestoreSource {
-    /// A new cluster with no earlier data.
-    case nothing
-    case file(String)
-    /// A member's data directory.
-    case data(String)
-    case web(WebFile)
-    indirect case backup(PastSnapshot)
-    /// A timeline's initial data, from outside the store, and the changes logged since.
-    indirect case repeated(RestoreSource, OriginReplay)
-
-    struct OriginReplay {
-        /// The origin of the timeline that started from this source.
-        let origin: TimelineOrigin
-        let legs: [RebuildPlan.ReplayStep]
-        /// Nil if the cluster has no store.
-        let series: BackupSeries?
-        let point: TimelineOrigin.Parent
-        /// Describes the saved writes that the result lacks.
-        let caveat: String?
-    }
-
-    /// A snapshot file, a member's directory or its data directory.
-    init(path: String, on disk: any Disk) throws(OperatorError) {
-        func isDirectory(_ path: String) throws(OperatorError) -> Bool {
-            try onDisk { () throws(DiskError) in try disk.status(path)?.isDirectory == true }
+extension RestorePlan {
+    /// The plan that the operator would make for this restore now. It changes nothing.
+    package init(previewing goal: PointInTime, of cluster: ClusterName, in state: StateDirectory)
+        throws(OperatorError)
+    {
+        let search = RestoreSearch(state: state, cluster: state.cluster(cluster), isPreview: true)
+        guard let plan = try search.plan(for: goal, try search.cluster.record()).0 else {
+            throw OperatorError(.usage, "the restore ID \(goal.wanted.id) is reserved")
         }
-        guard try isDirectory(path) else {
-            self = .file(path)
-            return
-        }
-        do throws(DiskError) {
-            _ = try disk.list(path)
-        } catch {
-            let remedy = error.kind == .permissionDenied ? "run this as a user who can read it" : ""
-            throw OperatorError(.state, error.description, remedy: remedy)
-        }
-        let data = try isDirectory(path + "/data") ? path + "/data" : path
-        // Any other directory would be copied in full before it is found to be unusable.
-        guard try isDirectory(data + "/member/wal") else {
-            throw OperatorError(
-                .state,
-                "not a member data directory, because it has no member/wal",
-                at: data,
-                remedy: try isDirectory(data + "/member")
-                    ? "copy the WAL there if etcd had a --wal-dir, or if it is lost, name the file "
-                        + "member/snap/db"
-                    : "name the directory that contains `member`, or one snapshot or backup file"
-            )
-        }
-        self = .data(data)
+        self = plan
     }
 }
 
@@ -64,16 +23,19 @@ enum RestoreSource {
 struct RestoreSearch {
     let state: StateDirectory
     let cluster: ClusterDirectory
+    /// A preview reads the segments that wait for upload where they are.
+    var isPreview = false
 
     /// The requested source, or the backups of an earlier cluster with this name.
     ///
     /// - Parameter record: Nil if the cluster has none.
-    /// - Returns: The source, and what the cluster inherits from its timelines in the store. The
-    ///   latter is nil if the store was not consulted or has none.
-    func source(
-        of wanted: ClusterSpec.Restore,
+    /// - Returns: The plan, which is nil for a new cluster with no earlier data. With it, what the
+    ///   cluster inherits from its timelines; nil if the store was not consulted or has none.
+    func plan(
+        for goal: PointInTime,
         _ record: ClusterRecord?
-    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?) {
+    ) throws(OperatorError) -> (RestorePlan?, InheritedMetadata?) {
+        let wanted = goal.wanted
         var past: InheritedMetadata?
         if let record, !record.activity.hasStarted, try spec().store.isThere {
             do throws(OperatorError) {
@@ -102,36 +64,40 @@ struct RestoreSearch {
                         + "restored from \(file)"
                 )
             }
-            if wanted.origin == .earlierCluster { return (.nothing, nil) }
+            if wanted.origin == .earlierCluster { return (nil, nil) }
         }
         let saved = wanted.file.flatMap { file in
             record?.restores?.first { cluster.backups.safetyPath(of: $0.id) == file }
         }
         if let saved, let stored = try cluster.saved(before: saved)?.backup {
-            return try backup(stored, wanted)
+            var safety = goal
+            safety.wanted.backup = stored
+            return try backup(safety)
         }
-        if let url = wanted.url { return (.web(WebFile(url, pause: host.block)), past) }
+        if let url = wanted.url {
+            return (RestorePlan(.web(WebFile(url, pause: host.block))), past)
+        }
         if let secret = wanted.urlSecretRef {
             guard let url = wanted.secretURL else {
                 let unsent = "the operator has not sent the URL in Secret \(secret.name)"
                 throw OperatorError(.store, wanted.secretURLProblem ?? unsent)
             }
-            return (.web(WebFile(url, pause: host.block)), past)
+            return (RestorePlan(.web(WebFile(url, pause: host.block))), past)
         }
         guard let file = wanted.file else {
-            let (source, own) = try backup(wanted.backup ?? "", wanted)
+            let (source, own) = try backup(goal)
             // A clone has other data than its namesake had, and so other clients.
             if wanted.cluster != nil, try storeOf(wanted.cluster).0 != cluster.name {
                 past?.defaults?.spec.tls = ClusterDefaults.current.spec.tls
             }
             return (source, own ?? past)
         }
-        return (try RestoreSource(path: file, on: cluster.disk), past)
+        return (RestorePlan(try SnapshotSource(path: file, on: cluster.disk)), past)
     }
 
     /// Whether a user has requested the newest data under the cluster's own name.
     private func mayRunAgain(_ wanted: ClusterSpec.Restore) throws(OperatorError) -> Bool {
-        let isEnd = wanted.time == nil && wanted.revision == nil && wanted.timeline == nil
+        let isEnd = wanted.isEnd && wanted.timeline == nil
         guard wanted.origin != .earlierCluster, wanted.backup == "latest", isEnd else {
             return false
         }
@@ -146,7 +112,7 @@ struct RestoreSearch {
         _ wanted: ClusterSpec.Restore,
         in contents: BackupSeries.Contents,
         _ series: BackupSeries
-    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?)? {
+    ) throws(OperatorError) -> (RestorePlan, InheritedMetadata?)? {
         let past = contents.present
         let isAsked = wanted.origin != .earlierCluster
         let choice = contents.choice(isAsked ? .restored(wanted.id) : .name)
@@ -201,34 +167,22 @@ struct RestoreSearch {
         }
         var newest = PointInTime(backup: "latest")
         newest.wanted.timeline = "\(last.id)"
-        let found = try PastSnapshot(
-            at: newest,
-            in: contents,
-            series,
-            try spec(),
-            uid: nil,
-            nil,
-            uploaded: nil
-        )
-        let writer = try storing { () throws(StoreError) in try series.writer(of: found.backup) }
+        let found = try StoreSearch(KeyedSeries(series, try spec()), contents).plan(for: newest)
+        guard let base = found.backup else { fatalError("a store's plan has a backup") }
+        let writer = try storing { () throws(StoreError) in try series.writer(of: base) }
         let isDeletedHere = last.isDeleted && record.predecessors?.contains(last.id.uid) == true
         guard isDeletedHere || WriterIdentity(writer)?.isLike(cluster.writerPlace) == true else {
             let why = "they were taken \(RuntimeKind.current.elsewhere)"
             throw unclear(why, series, wanted)
         }
-        guard isAsked || policy == .acceptLoss || mayRestoreUnasked(found, of: last.id) else {
-            throw absentWrites(of: last.id, series, record)
-        }
-        return (.backup(found), InheritedMetadata(from: last.id, in: contents))
-    }
-
-    /// Whether a new cluster may continue from this data without a user: the store has every write
-    /// of the earlier cluster, or its members' data went with their Pods.
-    private func mayRestoreUnasked(_ found: PastSnapshot, of timeline: TimelineID) -> Bool {
-        let storage = found.backup.resource?["spec"]?["storage"]
-        let wasEphemeral =
-            found.backup.uid == timeline.uid && storage?["ephemeral"]?.value == .bool(true)
-        return wasEphemeral || found.contents.notes.hasStoppedCleanly(timeline, at: found.revision)
+        // Without a user, it goes on only if the members' data went with their Pods, or the store
+        // has every write.
+        let storage = base.uid == last.id.uid ? base.resource?["spec"]?["storage"] : nil
+        guard
+            isAsked || policy == .acceptLoss || storage?["ephemeral"]?.value == .bool(true)
+                || contents.notes.hasStoppedCleanly(last.id, at: found.revision)
+        else { throw absentWrites(of: last.id, series, record) }
+        return (found, InheritedMetadata(from: last.id, in: contents))
     }
 
     /// The error for when the earlier cluster's members may have writes that its backups lack.
@@ -291,10 +245,10 @@ struct RestoreSearch {
     }
 
     /// A backup by its name or `latest`, of this cluster or another.
-    private func backup(
-        _ name: String,
-        _ wanted: ClusterSpec.Restore
-    ) throws(OperatorError) -> (RestoreSource, InheritedMetadata?) {
+    private func backup(_ goal: PointInTime) throws(OperatorError)
+        -> (RestorePlan, InheritedMetadata?)
+    {
+        let (wanted, name) = (goal.wanted, goal.wanted.backup ?? "")
         let other = wanted.cluster
         let record = other == nil ? try cluster.record() : nil
         let (owner, spec) = try storeOf(other)
@@ -310,11 +264,10 @@ struct RestoreSearch {
         }
         var series = try BackupSeries(of: owner, spec)
         series.isReadForClone = owner != cluster.name
-        let isMoment = name == "latest" || wanted.time != nil || wanted.revision != nil
-        if other == nil, isMoment {
+        if other == nil, name == "latest" || !wanted.isEnd || goal.distance != nil {
             var isStored = false
             do throws(OperatorError) {
-                isStored = try storeLog(in: series)
+                if !isPreview { isStored = try storeLog(in: series) }
             } catch {
                 // The store may be full or read-only, and still have all the other data.
                 guard error.code == .store else { throw error }
@@ -322,14 +275,12 @@ struct RestoreSearch {
             if !isStored { series = try BackupSeries(of: owner, spec, with: cluster) }
         }
         let uploaded = state.cluster(owner).lastUpload(to: spec)
-        var contents = try storing { () throws(StoreError) in try series.contents() }
-        contents.add(timelinesOf: record)
-        let uid = record?.uid
-        try series.checkReadable(wanted, in: contents, of: uid)
-        let timeline =
-            name == "latest"
-            ? try series.timeline(for: wanted, in: contents, of: uid, uploaded: uploaded).chosen
-            : nil
+        let (store, uid) = (KeyedSeries(series, spec), record?.uid)
+        let listed = try storing { () throws(StoreError) in try store.series.contents() }
+        let known = other == nil ? cluster : nil
+        let search = try StoreSearch(store, listed, uid: uid, known: known, uploaded: uploaded)
+        let (contents, choice) = (search.contents, try search.timeline(for: wanted))
+        let timeline = choice.chosen
         guard let id = timeline?.id ?? contents.backups.first(where: { $0.name == name })?.timeline
         else {
             let why = contents.problems[name].map { "cannot be used: \($0)" } ?? "not found"
@@ -337,8 +288,8 @@ struct RestoreSearch {
                 .notFound,
                 "backup \(name) of \(series.cluster) \(why)\(contents.outageNote)",
                 at: series.place,
-                remedy:
-                    "list the backups with `\(cliName) backup list \(series.cluster.argument)`"
+                remedy: "list the backups with `\(cliName) backup list "
+                    + "\(series.cluster.argument)`, or name a revision or a time"
             )
         }
         let isAutomatic = wanted.origin == .dataLoss
@@ -358,37 +309,16 @@ struct RestoreSearch {
         }
         let isNew = record?.activity.hasStarted == false
         let past = other == nil ? InheritedMetadata(from: id, in: contents, isNew: isNew) : nil
-        let isEnd = wanted.time == nil && wanted.revision == nil
-        if isEnd, let record, id.uid == uid, let timeline, timeline.backups.isEmpty,
-            let origin = timeline.origin,
-            let source = try repetition(of: origin, for: wanted, in: contents, series, record)
+        if wanted.isEnd, goal.distance == nil, let record, id.uid == uid, let timeline,
+            timeline.backups.isEmpty, let origin = timeline.origin,
+            let plan = try repetition(of: origin, for: wanted, in: contents, store, record)
         {
-            return (source, past)
+            return (plan, past)
         }
-        var moment = PointInTime(backup: name)
-        moment.wanted = wanted
-        moment.wanted.backup = name
-        let known = other == nil ? cluster : nil
-        let found = try PastSnapshot(
-            at: moment,
-            in: contents,
-            series,
-            spec,
-            uid: uid,
-            known,
-            uploaded: uploaded
-        )
-        if isEnd, let log = known.flatMap({ LogDirectory(of: $0.backups).observation() }),
-            log.isAstray == true, log.incarnation == found.backup.incarnation,
-            // Only a backup from an earlier release may lack its own `isAstray` flag.
-            found.backup.counter == nil, found.backup.time > log.time ?? found.backup.time
-        {
-            // This backup has diverged from the log.
-            return (.backup(PastSnapshot(found.backup, nil, in: contents, series, spec)), past)
-        }
+        let found = try search.plan(for: goal, in: choice)
         // An automatic restore has no user to ask, and outdated users are better than no data.
         if wanted.allowsOldUsers != true, !isAutomatic { try found.checkUsers() }
-        return (.backup(found), past)
+        return (found, past)
     }
 
     /// The name of a cluster, and where its backups are.
@@ -414,12 +344,12 @@ struct RestoreSearch {
         of last: TimelineOrigin,
         for wanted: ClusterSpec.Restore,
         in contents: BackupSeries.Contents,
-        _ own: BackupSeries?,
+        _ own: KeyedSeries?,
         _ record: ClusterRecord
-    ) throws(OperatorError) -> RestoreSource? {
+    ) throws(OperatorError) -> RestorePlan? {
         let route = contents.route(from: last)
         guard case .elsewhere(let origin) = route.start else { return nil }
-        let source: RestoreSource
+        var plan: RestorePlan
         if let parent = origin.parent {
             var (owner, spec) = try storeOf(parent.cluster)
             // A restore may have rolled back to before the promotion.
@@ -432,27 +362,23 @@ struct RestoreSearch {
             let series = try BackupSeries(of: owner, spec)
             let listed = try storing { () throws(StoreError) in try series.contents() }
             guard let first = listed.route(to: parent) else { return nil }
-            source = .backup(try PastSnapshot(first, in: listed, series, spec))
+            plan = try StoreSearch(KeyedSeries(series, spec), listed).plan(along: first)
         } else if var declared = record.accepted.spec.restore, declared.id == origin.restore,
             declared.backup == nil
         {
             declared.secretURL = wanted.secretURL
             declared.secretURLProblem = wanted.secretURLProblem
-            source = try self.source(of: declared, record).0
+            guard let first = try self.plan(for: PointInTime(declared), record).0 else {
+                return nil
+            }
+            plan = first
         } else {
             return nil
         }
-        let point = TimelineOrigin.Parent(
-            cluster: "\(cluster.name)",
-            timeline: last.timeline,
-            backup: nil,
-            revision: contents.logEnd(after: last)
-        )
-        let caveat = contents.unrestorableWrites(after: last.timeline)
-        return .repeated(
-            source,
-            .init(origin: origin, legs: route.legs, series: own, point: point, caveat: caveat)
-        )
+        try plan.add(route.legs, after: origin, from: own)
+        plan.reach(contents.logEnd(after: last), of: last.timeline, in: cluster.name)
+        (plan.wanted, plan.caveat) = (wanted, contents.unrestorableWrites(after: last.timeline))
+        return plan
     }
 
     /// An automatic restore waits for an unreachable store that is known to hold newer data than

@@ -17,7 +17,7 @@ package enum RestoreSourceCheck {
         scratch: String
     ) throws(OperatorError) -> String? {
         let disk = FileDisk()
-        if case .data = try RestoreSource(path: path, on: disk) { return nil }
+        if case .data = try SnapshotSource(path: path, on: disk) { return nil }
         let file = try onDisk { () throws(DiskError) in try disk.open(path, .read) }
         defer { file.close() }
         let input = try SnapshotInput(file, named: name)
@@ -83,7 +83,7 @@ package enum RestoreSourceCheck {
         -> String?
     {
         let disk = FileDisk()
-        guard case .data(let data) = try RestoreSource(path: path, on: disk) else { return nil }
+        guard case .data(let data) = try SnapshotSource(path: path, on: disk) else { return nil }
         try DataClaim(data: data, on: disk, toRead: true).release()
         let database = try onDisk { () throws(DiskError) in
             try disk.status(data + "/member/snap/db")

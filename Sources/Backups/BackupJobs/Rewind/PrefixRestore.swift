@@ -38,39 +38,58 @@ package struct PrefixRestore {
         package var creations: [Int64] = []
     }
 
+    package struct Totals: Hashable, Sendable, CustomStringConvertible {
+        var (created, changed, deleted, leased) = (0, 0, 0, 0)
+
+        /// The keys whose present values would be lost.
+        package var overwritten: Int { changed + deleted }
+
+        package var description: String {
+            "to bring back: \(created), to change: \(changed), to delete: \(deleted)"
+                + (leased > 0 ? ", skipped: \(leased) with a lease" : "")
+        }
+    }
+
     /// One `Change` on each line.
     private let changes: any DiskFile
     private let cluster: ClusterDirectory
     private let endpoint: String
     private let spans: [KeySpan]
+    private let onlyMissing: Bool
 
     /// Compares the current keys with the past ones. Writes nothing to the cluster.
     ///
     /// - Parameters:
+    ///   - onlyMissing: Leave out every change to a key that exists now.
     ///   - spans: Sorted, not overlapping, and at least one.
     ///   - guarded: Parts of them that the restore must not empty, each described after "no key",
     ///     such as `had prefix /a/`.
     ///   - folder: A directory for temporary files; it may be removed once this returns.
     package init(
         of cluster: ClusterDirectory,
-        to past: PastSnapshot,
+        to past: ClusterSnapshot,
+        onlyMissing: Bool = false,
         spans: [KeySpan],
         guarded: [(scope: String, spans: [KeySpan])],
         in folder: String,
         tell: (String) -> Void
     ) async throws(OperatorError) {
         self.cluster = cluster
-        self.spans = spans
+        (self.spans, self.onlyMissing) = (spans, onlyMissing)
         let present = try PresentSnapshot(of: cluster)
         let (now, then) = (folder + "/now.db", folder + "/then.db")
         // Fetch first, as the store may be slow: keys written after they are read are skipped.
-        let earlier = try await past.fetchForComparison(to: then, tell: tell)
+        let earlier = try await past.fetch(spans, to: then, tell: tell)
         let live = try await present.fetch(spans, to: now, tell: tell)
         endpoint = live.url
         tell("comparing keys")
         let reader = try host.snapshots(nil)
-        changes = try await reader.difference(live.files, earlier, in: spans, asJSON: true)
-        for (scope, spans) in guarded {
+        do throws(OperatorError) {
+            changes = try await reader.difference(live.files, earlier, in: spans, asJSON: true)
+        } catch {
+            throw past.rename(then, of: folder, in: error)
+        }
+        for (scope, spans) in guarded where !onlyMissing {
             guard let removed = try countOfRemovals(in: spans) else { continue }
             let revision =
                 if let read = live.revision { read } else {
@@ -119,7 +138,24 @@ package struct PrefixRestore {
     }
 
     /// Returns a reader of all changes, in key order.
-    package func reader() -> ChangeReader { ChangeReader(changes, spans) }
+    package func reader() -> ChangeReader { ChangeReader(changes, spans, onlyMissing: onlyMissing) }
+
+    /// Counts what `apply` would do.
+    package func totals() throws(OperatorError) -> Totals {
+        var (reader, totals) = (reader(), Totals())
+        while let change = try reader.next() {
+            if change.isLeased {
+                totals.leased += 1
+            } else if change.after == nil {
+                totals.deleted += 1
+            } else if change.isMissing {
+                totals.created += 1
+            } else {
+                totals.changed += 1
+            }
+        }
+        return totals
+    }
 
     /// - Parameter line: A reader's `lastLine`.
     func change(on line: Range<Int64>) throws(OperatorError) -> Change {
@@ -280,10 +316,11 @@ package struct ChangeReader {
     private var lines: FileLines
     /// Changes of other keys are left out.
     private let spans: [KeySpan]
+    private let onlyMissing: Bool
 
-    fileprivate init(_ file: any DiskFile, _ spans: [KeySpan]) {
+    fileprivate init(_ file: any DiskFile, _ spans: [KeySpan], onlyMissing: Bool = false) {
         lines = FileLines(file)
-        self.spans = spans
+        (self.spans, self.onlyMissing) = (spans, onlyMissing)
     }
 
     var lastLine: Range<Int64> { lines.lastLine }
@@ -291,6 +328,7 @@ package struct ChangeReader {
     /// Returns the next change; nil at the end.
     package mutating func next() throws(OperatorError) -> PrefixRestore.Change? {
         while let change = try lines.next(PrefixRestore.Change.self) {
+            if onlyMissing, !change.isMissing { continue }
             if spans.contains(where: { $0.contains(change.key) }) { return change }
         }
         return nil
@@ -299,6 +337,7 @@ package struct ChangeReader {
 
 extension PrefixRestore.Change {
     var isLeased: Bool { lease ?? 0 != 0 }
+    var isMissing: Bool { change == "+" }
 }
 
 extension PrefixRestore.Change: CustomStringConvertible {
@@ -311,7 +350,7 @@ extension PrefixRestore.Change: CustomStringConvertible {
 
 extension PrefixRestore.Outcome {
     fileprivate mutating func count(_ group: [PrefixRestore.Change], at revision: Int64) {
-        if group.contains(where: { $0.change == "+" }) { creations.append(revision) }
+        if group.contains(where: \.isMissing) { creations.append(revision) }
         for change in group {
             if change.after == nil { removed += 1 } else { restored += 1 }
         }

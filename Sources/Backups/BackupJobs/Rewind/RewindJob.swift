@@ -44,15 +44,14 @@ package struct RewindJob {
             let series = try BackupSeries(of: cluster.name, spec, with: cluster)
             let contents = try storing { () throws(StoreError) in try series.contents() }
             mayBeInStore = contents.lacksStore(of: record.uid)
-            let past = try PastSnapshot(
-                at: point,
-                in: contents,
-                series,
-                spec,
+            let store = KeyedSeries(series, spec)
+            let past = try StoreSearch(
+                store,
+                contents,
                 uid: record.uid,
-                cluster,
+                known: cluster,
                 uploaded: uploaded
-            )
+            ).plan(for: point)
             // The store may become unreachable during the download.
             mayBeInStore = true
             try await rewind(to: past, &status)
@@ -84,11 +83,8 @@ package struct RewindJob {
         guard let revision = order.restore.revision, revision > uploaded?.revision ?? 0 else {
             return order.restore.isAhead(of: host.clocks.wallNow())
         }
-        let members = host.members(cluster)
-        let results = await members.look(at: record.voters.map(\.clientURL))
-        await members.close()
         // If no member responds, the next attempt decides.
-        return results.compactMap(\.probe.revision).max().map { revision > $0 } ?? false
+        return await cluster.currentRevision(record).map { revision > $0 } ?? false
     }
 
     private func mayYetBeLogged(_ spec: ClusterSpec.Backup, _ uploaded: StoredChange?) -> Bool {
@@ -101,7 +97,7 @@ package struct RewindJob {
     }
 
     private func rewind(
-        to past: PastSnapshot,
+        to past: RestorePlan,
         _ status: inout RewindStatus
     ) async throws(OperatorError) {
         try note("comparing the keys with \(past.name)", &status)
@@ -119,7 +115,7 @@ package struct RewindJob {
         try note(leases.map { "\(outcome); \($0)" } ?? "\(outcome)", &status)
     }
 
-    private func compare(with past: PastSnapshot) async throws(OperatorError) -> PrefixRestore {
+    private func compare(with past: RestorePlan) async throws(OperatorError) -> PrefixRestore {
         let (folder, disk) = (cluster.backups.rewindPlace.path + "/work", cluster.disk)
         try onDisk { () throws(DiskError) in
             try disk.removeAll(folder)
@@ -130,7 +126,7 @@ package struct RewindJob {
         let scope = "of user \(order.user) existed"
         return try await PrefixRestore(
             of: cluster,
-            to: past,
+            to: .past(past),
             spans: order.spans,
             guarded: order.isUndo == true ? [] : [(scope, order.spans)],
             in: folder

@@ -29,6 +29,7 @@ extension CachedBackupState {
         }
         guard let first = staying.first else { return next }
         (next.answered, next.savedMembers) = (answered, savedMembers)
+        next.loggedBytes = loggedBytes
         if places.count > 1 {
             next.fence = fence
         } else if first.fence?.timelineName == fence?.timelineName,
@@ -39,7 +40,7 @@ extension CachedBackupState {
         // Otherwise the backups that only the removed store has would be reported as lost.
         if staying.count == before.count {
             (next.backups, next.lost, next.problems) = (backups, lost, problems)
-            next.problemKinds = problemKinds
+            (next.problemKinds, next.olderBackups) = (problemKinds, olderBackups)
         }
         return next
     }

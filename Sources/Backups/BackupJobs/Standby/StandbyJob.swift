@@ -60,6 +60,7 @@ package struct StandbyJob: Sendable {
             for name in try cluster.disk.list(place.path) where name.hasPrefix("snapshot") {
                 try cluster.disk.remove("\(place.path)/\(name)")
             }
+            try cluster.disk.removeAll(restore.work)
         }
     }
 
@@ -112,16 +113,16 @@ package struct StandbyJob: Sendable {
     ) async throws(OperatorError) {
         let name = "restore/snapshot-\(order.asked.milliseconds)"
         let path = "\(cluster.path)/\(name)"
+        let store = KeyedSeries(series, spec)
         if let base = course.base {
             var known = BackupSeries.Contents()
             known.users = course.users.map { [$0] } ?? []
-            var past = PastSnapshot(base, nil, in: known, series, spec)
-            try past.takeUsers(at: .end(of: .max))
-            try await fetch(past, to: path, &prepared)
+            var plan = RestorePlan(ListedBackup(base, in: known, store))
+            try plan.takeUsers(at: .end(of: .max))
+            try await fetch(plan, to: path, &prepared)
         } else if let origin = course.origin {
-            let contents = try storing { [series] () throws(StoreError) in try series.contents() }
-            let past = try PastSnapshot(from: origin, in: contents, series, spec)
-            try await fetch(past, to: path, &prepared)
+            let plan = try StoreSearch(store, uid: nil, known: nil).plan(from: origin)
+            try await fetch(plan, to: path, &prepared)
         } else if let point = order.staged, !course.segments.isEmpty || course.users != nil {
             do throws(OperatorError) {
                 try fetch(course, after: point, series, spec, to: path, &prepared)
@@ -134,8 +135,8 @@ package struct StandbyJob: Sendable {
                 let detour = try list(series, standby, &poll, without: next)
                 try StateFile.save(poll, at: pollPath, on: cluster.disk)
                 guard let base = detour.base else { throw error }
-                let past = PastSnapshot(base, nil, in: .init(), series, spec)
-                try await fetch(past, to: path, &prepared)
+                let plan = RestorePlan(ListedBackup(base, in: .init(), store))
+                try await fetch(plan, to: path, &prepared)
             }
         } else {
             prepared.standby?.isComplete = course.isComplete
@@ -187,43 +188,29 @@ package struct StandbyJob: Sendable {
     }
 
     private func fetch(
-        _ past: PastSnapshot,
+        _ plan: RestorePlan,
         to path: String,
         _ prepared: inout PreparedRestore
     ) async throws(OperatorError) {
-        let (backup, series) = (past.backup, past.series)
-        prepared.source = past.source
-        let ring = try past.spec.keyRing()
-        let file = try onDisk { () throws(DiskError) in
-            try cluster.disk.checkRoom(
-                for: backup.snapshot.size,
-                to: "fetch a backup to",
-                place.path
-            )
-            return try cluster.disk.open(path, .create)
+        guard let backup = plan.backup, let timeline = plan.point?.timeline else {
+            fatalError("a standby's plan has a backup")
         }
-        defer { file.close() }
-        let pace = ProgressLimiter()
-        // Not synced: the file is checked against its checksum when it is loaded.
-        try storing { () throws(StoreError) in
-            try series.fetch(backup, ring, to: file) { done in
-                let text = pace.text("fetching \(backup.name)", done, of: backup.object.size)
-                if let text { place.tell(text) }
-            }
-        }
-        try await past.complete(with: restore.replay(on: path)) { place.tell($0) }
+        prepared.source = plan.source
+        let tools = restore.snapshots
+        var replay = Replay(path: path, work: restore.work, disk: cluster.disk, snapshots: tools)
+        // The file is checked against its checksum when it is loaded.
+        replay.isDurable = false
+        try await plan.write(with: replay) { place.tell($0) }
         try await restore.checkEngine(canServe: restore.tools.traits(of: path), prepared)
         prepared.standby?.isSnapshot = true
         var point = StandbyPoint(backup)
-        point.authRevision = past.authRevision
-        if past.point.timeline != backup.timeline {
-            point.uid = past.point.timeline.uid
-            point.incarnation = past.point.timeline.incarnation
+        point.authRevision = plan.authRevision
+        if !plan.isOfBasesTimeline {
+            (point.uid, point.incarnation) = (timeline.uid, timeline.incarnation)
             // The restore has changed the auth revision, so the timeline's first backup is loaded
             // too.
-            (point.revision, point.authRevision, point.isDetached) = (past.revision, nil, false)
-            let last = past.legs.flatMap(\.segments).last ?? past.target?.deltas.last
-            point.time = last?.time ?? point.time
+            (point.revision, point.authRevision, point.isDetached) = (plan.revision, nil, false)
+            point.time = plan.segments.last?.time ?? point.time
         }
         prepared.standby?.point = point
     }

@@ -11,7 +11,7 @@ package import ProcessesAndFiles
 /// The Kubernetes objects in a cluster and its backups.
 package final class ClusterRegistry: RegistrySource {
     /// The point of the last comparison.
-    package private(set) var past: PastSnapshot?
+    package private(set) var past: RestorePlan?
     /// Writes to the member that was compared.
     package private(set) var keys: PrefixRestore?
 
@@ -85,7 +85,7 @@ package final class ClusterRegistry: RegistrySource {
     package func compare(with point: String, _ visit: (RegistryDifference) -> Void) async throws {
         // The member may stop during this long step.
         await disconnect()
-        let past = try PastSnapshot(
+        let past = try RestorePlan(
             at: PointInTime(point),
             of: cluster.name,
             record.accepted.spec.backup,
@@ -96,7 +96,7 @@ package final class ClusterRegistry: RegistrySource {
         try host.disk.createDirectory(work)
         let keys = try await PrefixRestore(
             of: cluster,
-            to: past,
+            to: .past(past),
             spans: [KeySpan(prefix: Array(RegistryKey.prefix.utf8))],
             guarded: [],
             in: work,
@@ -123,11 +123,13 @@ package final class ClusterRegistry: RegistrySource {
     }
 
     package func comparedPosition() throws(OperatorError) -> RegistryChange.Position {
-        guard let past else { fatalError("nothing was compared") }
+        guard let point = past?.point, let time = try past?.observationTime() else {
+            fatalError("nothing was compared")
+        }
         return RegistryChange.Position(
-            timeline: "\(past.point.timeline)",
-            revision: past.point.revision,
-            seconds: try past.observationTime().seconds
+            timeline: "\(point.timeline)",
+            revision: point.revision,
+            seconds: time.seconds
         )
     }
 

@@ -24,6 +24,10 @@ struct KubernetesBackups: KubectlBackend, BackupSource, BackupVerifier {
 
     func describe(_ backup: String) throws { try shell().run(["backup", "describe"], [backup]) }
 
+    func describe(file _: String) throws { throw SnapshotArgument.onlyLocal }
+
+    func verify(file _: String, withDrill _: Bool) throws { throw SnapshotArgument.onlyLocal }
+
     func delete(_ backup: String, undo: Bool) throws {
         try shell().run(["backup", "delete"], [backup] + (undo ? ["--undo"] : []))
     }

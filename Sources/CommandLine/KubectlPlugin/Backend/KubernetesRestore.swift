@@ -51,7 +51,7 @@ private struct RestoreRun {
         let url = try options.readURL()
         let served = try KubernetesCluster(words, kubectl)
         if served.isExternal {
-            if options.prefixes.isEmpty {
+            if !options.restoresKeys {
                 throw CommandFailure(
                     cannot: "restore all of",
                     external: served.name,
@@ -63,9 +63,7 @@ private struct RestoreRun {
         }
         let shell = WorkPodShell(cluster: served)
         if source == nil, options.fromUrl == nil, !options.undo { try served.checkHasStore() }
-        if !options.prefixes.isEmpty {
-            return try shell.run(["restore"], options.forwarded, showsProgress: true)
-        }
+        if options.restoresKeys { return try await restoreKeys(shell, uploading: source) }
         if served.object["spec", "replicas"].intValue == 0 {
             Terminal.standardError.write("note: \(ClusterRecord.stoppedRestoreAdvice)\n")
         }
@@ -92,11 +90,24 @@ private struct RestoreRun {
         }
     }
 
+    private func restoreKeys(_ shell: WorkPodShell, uploading source: Int32?) async throws {
+        guard let source else {
+            return try shell.run(["restore"], options.forwarded, showsProgress: true)
+        }
+        try await shell.withPod {
+            let child = try shell.start(["restore"], options.forwarded, pipes: [.input, .output])
+            try Self.upload(source, to: child)
+            child.closeInput()
+            try child.printOutput()
+            try shell.check(try child.finish().code, of: ["restore"])
+        }
+    }
+
     private func obstacleToRestore(_ served: KubernetesCluster) throws -> String? {
         guard let record = try served.record() else { return nil }
         if let obstacle = record.obstacleToRestore { return obstacle }
         // Keys are restored as ordinary writes, which members of any release take.
-        guard options.prefixes.isEmpty else { return nil }
+        if options.restoresKeys { return nil }
         // An unreadable status must not prevent a restore; the operator repeats the check.
         let status: ClusterStatus? = try? served.status()
         return status?.floorRefusal
@@ -267,6 +278,7 @@ extension RestoreOptions {
         }
         words += prefixes.map { "--only-prefix=\($0)" }
         if let id { words.append("--id=\(id)") }
+        if missingOnly { words.append("--missing-only") }
         if revokeLeases { words.append("--revoke-leases") }
         if force { words.append("--force") }
         if undo { words.append("--undo") }

@@ -45,12 +45,26 @@ package struct RestoreOptions: ParsableArguments {
     @Option(
         help: """
             Restore only the keys with this prefix, without downtime and after a backup. Requires \
-            --time, --revision, or --to with an earlier point than latest. Can be repeated.
+            --time, --revision, --from-file, or --to with an earlier point than latest. Can be \
+            repeated.
             """
     )
     var onlyPrefix: [String] = []
 
     package var prefixes: [String] { onlyPrefix }
+
+    @Flag(
+        help: """
+            Only bring back keys that are absent now, without downtime, and change no other. \
+            Takes the same sources as --only-prefix, which can limit it.
+            """
+    )
+    package var missingOnly = false
+
+    /// Whether it writes keys to the running cluster, and edits no spec.
+    package var restoresKeys: Bool { missingOnly || !prefixes.isEmpty }
+
+    private var keysOption: String { missingOnly ? "--missing-only" : "--only-prefix" }
 
     @Flag(
         help: """
@@ -98,7 +112,7 @@ package struct RestoreOptions: ParsableArguments {
                 )
             }
         }
-        try prefixes.forEach(validate)
+        if restoresKeys { try validateKeys() }
         if revokeLeases, prefixes.isEmpty {
             throw ValidationError(
                 "--revoke-leases requires --only-prefix; other restores follow spec.healing.leases"
@@ -110,21 +124,26 @@ package struct RestoreOptions: ParsableArguments {
         throw ValidationError("--to, --from-file, --from-url and --undo are mutually exclusive")
     }
 
-    private func validate(_ prefix: String) throws {
+    private func validateKeys() throws {
         // An unset shell variable must not select all keys.
-        guard !prefix.isEmpty else {
+        guard !prefixes.contains("") else {
             throw ValidationError("--only-prefix must not be empty; omit it to restore all keys")
         }
-        guard fromFile == nil, fromUrl == nil, !undo, id == nil, !force else {
+        guard fromUrl == nil, !undo, id == nil, !force else {
             throw ValidationError(
-                "--only-prefix cannot be used with --from-file, --from-url, --undo, --id or --force"
+                "\(keysOption) cannot be used with --from-url, --undo, --id or --force"
+            )
+        }
+        guard !missingOnly || !revokeLeases else {
+            throw ValidationError(
+                "--missing-only deletes no key, so it cannot be used with --revoke-leases"
             )
         }
         // With spec.backup.continuous, latest is only moments old and includes the damage to be
         // undone.
-        guard time != nil || revision != nil || to != "latest" else {
+        guard time != nil || revision != nil || to != "latest" || fromFile != nil else {
             throw ValidationError(
-                "--only-prefix requires --time, --revision, or --to with a backup name"
+                "\(keysOption) requires --time, --revision, --from-file, or --to with a backup name"
             )
         }
     }
@@ -172,12 +191,11 @@ package struct RestoreOptions: ParsableArguments {
         return goal
     }
 
-    /// Throws if an option that concerns the spec edit is combined with --only-prefix, which does
-    /// not edit the spec.
+    /// Throws if an option that concerns the spec edit is given, and no spec is edited.
     package func checkEditsSpec(if isGiven: Bool, _ option: String) throws {
-        guard isGiven, !prefixes.isEmpty else { return }
+        guard isGiven, restoresKeys else { return }
         throw ValidationError(
-            "--only-prefix cannot be used with \(option); use --plan to preview it"
+            "\(keysOption) cannot be used with \(option); use --plan to preview it"
         )
     }
 

@@ -53,8 +53,11 @@ package enum SnapshotArgument {
     }
 
     private static func requireLocal(_ kind: BackendKind) throws {
-        guard kind != .local else { return }
+        if kind != .local { throw onlyLocal }
+    }
+
+    package static var onlyLocal: CommandFailure {
         let remedy = "run this command with the program etcd-operator"
-        throw CommandFailure(.usage, "the plugin reads no snapshot files", remedy: remedy)
+        return CommandFailure(.usage, "the plugin reads no snapshot files", remedy: remedy)
     }
 }

@@ -15,6 +15,7 @@ package protocol BackupSource: Backend {
     var cluster: String { get }
 
     func describe(_ backup: String) throws
+    func describe(file path: String) async throws
     func delete(_ backup: String, undo: Bool) throws
     func show(_ key: String, at moment: String) async throws
     func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws
@@ -45,6 +46,10 @@ package protocol BackupLister: Backend {
 }
 
 package protocol BackupVerifier: Backend {
+    /// The first argument.
+    var cluster: String { get }
+
+    func verify(file path: String, withDrill: Bool) async throws
     func verify(_ moment: String, withDrill: Bool) async throws
 }
 
@@ -169,6 +174,10 @@ struct BackupDescribe<Source: BackupSource>: AsyncParsableCommand {
             Shows the backup's revision, hash, size, source member and encryption key ID, and the \
             cluster's spec at the time of the backup.
 
+            [local]
+            A snapshot file or a stopped etcd's data directory can stand for the cluster and the \
+            backup, as in `backup describe snapshot.db`.
+
             EXAMPLES
               # Describe the latest backup
               etcd-operator backup describe quickstart latest
@@ -179,9 +188,13 @@ struct BackupDescribe<Source: BackupSource>: AsyncParsableCommand {
     @OptionGroup var source: Source
 
     @Argument(help: "A backup name from `backup list`, or latest.")
-    var backup: String
+    var backup: String?
 
-    func run() async throws { try source.describe(backup) }
+    func run() async throws {
+        if let backup { return try source.describe(backup) }
+        let path = try SnapshotArgument.file(source.cluster, on: Source.kind, orMissing: "backup")
+        try await source.describe(file: path)
+    }
 }
 
 struct BackupVerify<Source: BackupVerifier>: AsyncParsableCommand {
@@ -199,6 +212,10 @@ struct BackupVerify<Source: BackupVerifier>: AsyncParsableCommand {
             that serves no clients, compares its HashKV and key count, tests a write, and reports \
             the time taken. The cluster is not changed. Set spec.backup.verify.schedule to run \
             drills on a schedule.
+
+            [local]
+            A snapshot file or a stopped etcd's data directory can stand for the cluster and the \
+            point in time, as in `backup verify snapshot.db`.
 
             EXAMPLES
               # Verify the latest backup
@@ -219,10 +236,16 @@ struct BackupVerify<Source: BackupVerifier>: AsyncParsableCommand {
         help: ArgumentHelp(momentHelp.abstract + " Default: latest.", valueName: "point-in-time"),
         transform: pointArgument
     )
-    var moment: String = "latest"
+    var moment: String?
     @Flag(help: "Also run a restore drill.") var restore = false
 
-    func run() async throws { try await source.verify(moment, withDrill: restore) }
+    func run() async throws {
+        guard moment == nil, SnapshotArgument.path(in: source.cluster) != nil else {
+            return try await source.verify(moment ?? "latest", withDrill: restore)
+        }
+        let path = try SnapshotArgument.file(source.cluster, on: Source.kind, orMissing: "cluster")
+        try await source.verify(file: path, withDrill: restore)
+    }
 }
 
 struct BackupDelete<Source: BackupSource>: AsyncParsableCommand {

@@ -40,7 +40,8 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
             With --only-prefix, this command instead restores the keys under each prefix as \
             ordinary writes to the running cluster, and deletes those that did not exist at that \
             point in time. Keys that have a lease or are written during the restore are skipped. \
-            The spec is not edited, and --undo cannot revert it.
+            The spec is not edited, and --undo cannot revert it. --missing-only does the same, \
+            but only for keys that are absent now, so later writes stay.
 
             EXAMPLES
               # Preview a restore of the latest backup, then run it
@@ -57,6 +58,12 @@ package struct RestoreCommand<Target: RestoreTarget>: AsyncParsableCommand {
 
               # Restore one prefix without downtime
               etcd-operator restore quickstart --only-prefix /app/ --revision 123456
+
+              # Undo a deletion, and keep what was written since
+              etcd-operator restore quickstart --missing-only --only-prefix /app/ --time 5m
+
+              # Load one prefix from a snapshot file
+              etcd-operator restore quickstart --only-prefix /app/ --from-file other.db
 
               # Restore an etcd snapshot file, which may be compressed
               etcd-operator restore quickstart --from-file before.db

@@ -64,6 +64,12 @@ package struct BackupObservation: Hashable, Sendable, Codable, JobOutcome {
     package var count = 0
     /// The newest complete backup in the store.
     package var last: Summary?
+    /// When the newest extra backup was taken; see `Backup.isExtra`.
+    package var lastExtra: Timestamp?
+    /// If `last` is an extra backup, when the newest other was taken.
+    package var lastRegular: Timestamp?
+    /// True if the last check found that the store has lost all of this timeline.
+    package var isEmptied: Bool?
     /// The oldest backup of the same timeline that the delta log continues without a gap.
     package var oldest: Summary?
     /// Backups requested by an `EtcdBackup`, by its name, including those deleted since.
@@ -125,6 +131,8 @@ package struct BackupObservation: Hashable, Sendable, Codable, JobOutcome {
     package var underWay: String?
     /// The delta log's progress; nil if none was ever written.
     package var log: LogObservation?
+    /// The bytes that the delta log has saved since `last`, without compression.
+    package var logSinceLast: Int64?
     /// Describes delta log segments since the last full backup that the store has lost.
     package var logLoss: String?
     /// A gap in the delta log that a full backup closed within the last day.
@@ -163,6 +171,8 @@ package struct BackupJobRequest: Hashable, Sendable, Codable {
     package var request: String?
     /// `spec.backup.schedule` calls for it.
     package var isScheduled = false
+    /// See `Backup.isExtra`.
+    package var isExtra: Bool?
 
     package init(_ reason: String, for request: String? = nil) {
         self.reason = reason

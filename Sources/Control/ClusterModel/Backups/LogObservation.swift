@@ -12,6 +12,8 @@ package struct LogObservation: Hashable, Sendable, Codable {
     package var store: String?
     /// The last saved revision, whether in the store or spooled on this host.
     package var saved: Int64?
+    /// The size of the timeline's segments so far, without compression.
+    package var bytes: Int64?
     /// The cluster reverted to an earlier state without a restore, so the log has diverged from it.
     package var isAstray: Bool?
     /// Everything that the cluster held at this time is in the store.

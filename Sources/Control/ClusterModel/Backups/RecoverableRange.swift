@@ -4,7 +4,7 @@ extension BackupObservation {
     /// The newest range in which every revision and every time can be restored. Nothing is saved
     /// between two full backups without a delta log, so the range is then the latest of them.
     package func recoverable(isContinuous: Bool) -> BackupStatus.Recoverable? {
-        guard let last, missingKey == nil else { return nil }
+        guard let last, missingKey == nil, isEmptied != true else { return nil }
         let latest = BackupStatus.Recoverable(from: last.point, to: last.point)
         guard isContinuous, let log, log.incarnation == last.incarnation, logLoss == nil,
             let range = log.range(from: (oldest ?? last).point) ?? log.range(from: last.point)

@@ -55,6 +55,8 @@ package struct PointInTime: Hashable, Sendable {
         (wanted.backup, self.distance) = (parts[0], distance)
     }
 
+    package init(_ wanted: ClusterSpec.Restore) { self.wanted = wanted }
+
     /// Returns the restore target, given the revision of the named backup.
     package func restore(from revision: Int64) throws(OperatorError) -> ClusterSpec.Restore {
         guard let distance else { return wanted }

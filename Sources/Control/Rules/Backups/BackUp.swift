@@ -87,7 +87,8 @@ extension ClusterView {
             return BackupJobRequest("the delta log needs a new full backup: \(need)")
         }
         // Without a schedule, the delta log and the time to restore it would grow forever.
-        if spec.backup.schedule == nil, isContinuous, now.since(last.time) >= .seconds(86_400) {
+        let lastRegular = backups.lastRegular ?? last.time
+        if spec.backup.schedule == nil, isContinuous, now.since(lastRegular) >= .seconds(86_400) {
             return BackupJobRequest("the delta log spans 24 hours since the last full backup")
         }
         // A clock that once ran far ahead must not silence the schedule until that date.
@@ -95,9 +96,25 @@ extension ClusterView {
             if let sinceAttempt, sinceAttempt < .seconds(60) { return nil }
             return BackupJobRequest("the latest backup is dated in the future")
         }
-        guard let next = backups.next, next <= now else { return nil }
+        guard let next = backups.next, next <= now else { return extraBackup(backups) }
         var order = BackupJobRequest("scheduled for \(next)")
         order.isScheduled = true
+        return order
+    }
+
+    /// Keeps the time of a restore in proportion to the database, however much is written.
+    private func extraBackup(_ backups: BackupObservation) -> BackupJobRequest? {
+        guard spec.backup.continuous.isEnabled, backups.log?.incarnation == record.incarnation,
+            let log = backups.logSinceLast,
+            let database = seen.serving.compactMap(\.probe.dbSizeInUse).min(),
+            log > max(256 << 20, 4 * database)
+        else { return nil }
+        // A time far ahead is from a clock that was set back since.
+        if let last = backups.lastExtra, abs(seen.now.wall.since(last).milliseconds) < 600_000 {
+            return nil
+        }
+        var order = BackupJobRequest("the delta log has outgrown the database")
+        order.isExtra = true
         return order
     }
 

@@ -70,11 +70,13 @@ package protocol SnapshotTools: Sendable {
     /// - Parameters:
     ///   - deltas: A directory of files with the changes since `base`, applied in name order. It is
     ///     empty if `base` already has every change needed.
+    ///   - compacts: Whether to leave out all history.
     ///   - output: The path to write, which must not exist yet.
     func rewind(
         _ base: String,
         _ deltas: String,
         to revision: Int64,
+        compacts: Bool,
         as output: String
     ) async throws(OperatorError)
 
@@ -116,10 +118,12 @@ package struct SnapshotReader: SnapshotTools {
         _ base: String,
         _ deltas: String,
         to revision: Int64,
+        compacts: Bool,
         as output: String
     ) async throws(OperatorError) {
         let arguments =
             ["snapshot", "at", base, deltas, "--revision", "\(revision)", "--output", output]
+            + (compacts ? ["--compact"] : [])
         _ = try await runner.run(program, arguments, log: output + ".log")
     }
 

@@ -14,26 +14,21 @@ import Verbs
 
 extension BackupScope {
     /// The cluster's data at a past point in time.
-    func past(_ moment: PointInTime) throws -> PastSnapshot {
-        let past = try PastSnapshot(
-            at: moment,
-            of: try name,
-            try spec,
-            uid: try uid,
-            try directory()
-        )
-        warn(of: past.outage)
-        if let caveat = past.caveat { Terminal.standardError.write("warning: \(caveat)\n") }
+    func past(_ moment: PointInTime) async throws -> RestorePlan {
+        let (name, spec, uid, known) = (try name, try spec, try uid, try directory())
+        let past = try await resolve(moment, of: known) { () throws(OperatorError) in
+            try RestorePlan(at: moment, of: name, spec, uid: uid, known)
+        }
         announceResolution(of: past)
         return past
     }
 
     /// The cluster's data at a past point in time, or its current data for `now`.
-    func snapshot(_ moment: String) throws -> ClusterSnapshot {
+    func snapshot(_ moment: String) async throws -> ClusterSnapshot {
         switch ClusterSnapshot.Moment(moment) {
         case .past(let point):
-            let found = try past(point)
-            if let gap = found.target?.gap { warn(of: gap) }
+            let found = try await past(point)
+            if let gap = found.gap { warn(of: gap) }
             return .past(found)
         case .now:
             guard filename == nil else {
@@ -50,10 +45,31 @@ extension BackupScope {
     }
 }
 
+/// Makes a plan once the delta log has its point, and warns of what it may lack.
+///
+/// - Parameter known: Nil if the cluster is unknown on this machine.
+func resolve(
+    _ moment: PointInTime,
+    of known: ClusterDirectory?,
+    with plan: () throws(OperatorError) -> RestorePlan
+) async throws -> RestorePlan {
+    let line = StatusLine()
+    let saved = try await known?.whenSaved(moment.wanted, tell: { line.show($0) }) {
+        () throws(OperatorError) in
+        line.end()
+        return try plan()
+    }
+    let found = try saved ?? plan()
+    warn(of: found.outage)
+    let label = Terminal.standardError.paint("warning:", .yellow)
+    if let caveat = found.caveat { Terminal.standardError.write("\(label) \(caveat)\n") }
+    return found
+}
+
 /// Says which revision a point in time is. Standard output may be data, so this avoids it.
-func announceResolution(of past: PastSnapshot, _ suffix: String = "") {
+func announceResolution(of past: RestorePlan, _ suffix: String = "") {
     Terminal.standardError.write("note: resolved to \(past.resolution())\(suffix)\n")
-    guard let moment = past.target?.moment, moment.isRough, let after = moment.after else { return }
+    guard let moment = past.moment, moment.isRough, let after = moment.after else { return }
     let label = Terminal.standardError.paint("warning:", .yellow)
     Terminal.standardError.write(
         "\(label) the next timestamp is \(after.time), so revisions up to \(after.revision) may "
@@ -96,11 +112,11 @@ private func printFile(_ output: any DiskFile, escaping: Bool = false) throws {
 }
 
 extension BackupScope {
-    func workPath(of path: String) -> String { PastSnapshot.workPath(of: path) }
+    func workPath(of path: String) -> String { RestorePlan.workPath(of: path) }
 
     /// Like `snapshot`, but also takes the absolute path of a file or a data directory.
-    func inspected(_ moment: String) throws -> ClusterSnapshot {
-        guard moment.hasPrefix("/") else { return try snapshot(moment) }
+    func inspected(_ moment: String) async throws -> ClusterSnapshot {
+        guard moment.hasPrefix("/") else { return try await snapshot(moment) }
         let file = try FileSnapshot(moment)
         if let caveat = file.caveat { Terminal.standardError.write("warning: \(caveat)\n") }
         return .file(file)
@@ -117,7 +133,7 @@ extension BackupScope {
     func export(_ moment: String, to path: String) async throws
         -> (name: String, bump: RevisionBump)
     {
-        let snapshot = try snapshot(moment)
+        let snapshot = try await snapshot(moment)
         let bump = try bump(for: snapshot)
         let line = StatusLine()
         defer { line.end() }
@@ -167,18 +183,17 @@ extension BackupScope {
             Terminal.standardError.write("warning: cannot read the current revision: \(error)\n")
         }
         // The revision of the current data is not known yet, and its export needs no store.
-        guard case .past(let past) = snapshot else {
+        guard case .past(let past) = snapshot, let contents = past.listed?.contents else {
             return RevisionBump(of: 0, beyond: known.compactMap(\.self))
         }
-        known += past.contents.timelines.map { $0.revision }
-        known += (past.contents.backups + past.contents.damaged).map { $0.revision }
-        let revision = past.legs.last?.revision ?? past.target?.revision ?? past.backup.revision
-        return RevisionBump(of: revision, beyond: known.compactMap(\.self))
+        known += contents.timelines.map { $0.revision }
+        known += (contents.backups + contents.damaged).map { $0.revision }
+        return RevisionBump(of: past.revision, beyond: known.compactMap(\.self))
     }
 
     /// Goes through a temporary file, so that nothing is written before it has been verified.
     func exportToStandardOutput(_ moment: String, withBump: Bool) async throws -> RevisionBump {
-        let snapshot = try snapshot(moment)
+        let snapshot = try await snapshot(moment)
         let bump = try bump(for: snapshot)
         let content = try await produce { folder, line in
             let path = folder + "/export.db"
@@ -193,7 +208,7 @@ extension BackupScope {
     }
 
     func show(_ key: String, at moment: String) async throws {
-        let snapshot = try inspected(moment)
+        let snapshot = try await inspected(moment)
         let value = try await produce { folder, line in
             try await snapshot.value(of: key, in: folder) { line.show($0) }
         }
@@ -201,7 +216,7 @@ extension BackupScope {
     }
 
     func compare(_ from: String, _ to: String, prefix: String, asJSON: Bool) async throws {
-        let (old, new) = (try inspected(from), try inspected(to))
+        let (old, new) = (try await inspected(from), try await inspected(to))
         let text = try await produce { folder, line in
             try await old.difference(to: new, prefix: prefix, asJSON: asJSON, in: folder) {
                 line.show($0)

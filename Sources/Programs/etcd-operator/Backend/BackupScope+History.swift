@@ -46,7 +46,7 @@ extension BackupScope {
     }
 
     func serve(_ moment: String, isAttached: Bool) async throws {
-        let (snapshot, server, line) = (try inspected(moment), SnapshotServer(), StatusLine())
+        let (snapshot, server, line) = (try await inspected(moment), SnapshotServer(), StatusLine())
         defer { line.end() }
         if isAttached { terminateWhenInputCloses() }
         try await withTemporaryDirectory { folder in

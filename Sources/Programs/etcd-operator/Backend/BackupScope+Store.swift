@@ -40,7 +40,10 @@ extension BackupScope: BackupSource {
             Terminal.standardError.write("\(label) \(problem)\n")
         }
         try reportGaps(in: contents, uploaded: uploaded)
-        let shown = includingDeleted ? contents.backups : contents.kept
+        var shown = includingDeleted ? contents.backups : contents.kept
+        if !output.format.isTable, output.format != .name {
+            shown = try storing { [shown] () throws(StoreError) in try shown.map(series.whole) }
+        }
         if shown.isEmpty, output.format.isTable {
             Terminal.standardError.write(
                 "No backups of \(series.cluster) in \(series.place)\n"
@@ -106,7 +109,8 @@ extension BackupScope: BackupSource {
         let series = try series()
         let contents = try storing { () throws(StoreError) in try series.contents() }
         warn(of: contents.outage)
-        let backup = try find(name, in: series, contents)
+        let listed = try find(name, in: series, contents)
+        let backup = try storing { () throws(StoreError) in try series.whole(listed) }
         let stores = series.reachable(in: contents).filter { store in
             (store.contents.backups + store.contents.damaged).contains { $0.name == backup.name }
         }

@@ -7,7 +7,7 @@ import Verbs
 
 extension BackupScope {
     func showUsage(of moment: String, _ options: UsageOptions) async throws {
-        let snapshot = try inspected(moment)
+        let snapshot = try await inspected(moment)
         let file = try await produce { folder, line in
             try await snapshot.usage(options.counting, in: folder) { line.show($0) }
         }

@@ -20,6 +20,10 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
     @Flag(help: .hidden)
     var automatic = false
 
+    /// With --automatic; see `Backup.isExtra`.
+    @Flag(help: .hidden)
+    var extra = false
+
     /// The `EtcdBackup` that requested this backup.
     @Option(help: .hidden)
     var request: String?
@@ -52,7 +56,7 @@ struct LocalBackupCreator: LocalBackend, BackupCreator {
         }
         var order = BackupJob.BackupOptions()
         order.cause = scheduled && request == nil ? .scheduled : .manual
-        order.isAutomatic = automatic
+        (order.isAutomatic, order.isExtra) = (automatic, extra)
         order.request = request
         order.seizes = takingOver
         // The operator retries its own jobs.

@@ -4,6 +4,7 @@ import BackupJobs
 import ClusterAPI
 import ClusterModel
 import Controller
+import ProcessesAndFiles
 import Verbs
 
 struct LocalBackupVerifier: LocalBackend, BackupVerifier {
@@ -12,6 +13,29 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     /// Set by the operator for a scheduled drill, which also restores one other point in time.
     @Flag(help: .hidden) var scheduled = false
     @Option(help: .hidden) var memberBinary: String?
+
+    var cluster: String { scope.cluster }
+
+    func verify(file path: String, withDrill: Bool) async throws {
+        let file = try FileSnapshot(path)
+        guard withDrill else {
+            let found = try await file.check()
+            let (facts, verdict) = (found.facts, found.hasChecksum ? "intact" : "readable")
+            let content = "revision \(facts.hashRevision), \(counted(Int(facts.keys), "key"))"
+            Terminal.standardOutput.write("\(path) is \(verdict): \(content)\n")
+            return
+        }
+        let drill = try RestoreDrill(of: nil, memberBinary: memberBinary)
+        let line = StatusLine()
+        defer { line.end() }
+        let outcome = try await withTemporaryDirectory { folder in
+            try await drill.run(file, in: folder, log: folder + "/member.log") { line.show($0) }
+        } whenInterrupted: {
+            drill.abandon()
+        }
+        line.end()
+        report(outcome)
+    }
 
     func verify(_ moment: String, withDrill: Bool) async throws {
         do {
@@ -30,7 +54,7 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
             let series = try scope.series()
             let ring = try scope.spec.keyRing()
             try storing { () throws(StoreError) in try series.recheckDamagedSegments(ring) }
-            let past = try scope.past(moment)
+            let past = try await scope.past(moment)
             try past.verify { line.show($0) }
             line.end()
             Terminal.standardOutput.write("\(past.name) is intact\n")
@@ -40,6 +64,10 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
             scope.filename == nil
             ? try await recordedDrill(moment, line) : try await standaloneDrill(moment, line)
         line.end()
+        report(outcome)
+    }
+
+    private func report(_ outcome: RestoreDrill.Outcome) {
         Terminal.standardOutput.write(
             """
             revision \(outcome.revision) restored in \(outcome.took.approximateText): \
@@ -72,8 +100,8 @@ struct LocalBackupVerifier: LocalBackend, BackupVerifier {
     private func standaloneDrill(_ moment: PointInTime, _ line: StatusLine) async throws
         -> RestoreDrill.Outcome
     {
-        let past = try scope.past(moment)
-        let drill = try RestoreDrill(of: try scope.resource.spec.engine, memberBinary: memberBinary)
+        let past = try await scope.past(moment)
+        let drill = try RestoreDrill(of: try scope.resource.spec, memberBinary: memberBinary)
         return try await withTemporaryDirectory { folder in
             try await drill.run(past, in: folder, log: folder + "/member.log") { line.show($0) }
         } whenInterrupted: {

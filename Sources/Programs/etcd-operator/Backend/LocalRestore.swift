@@ -38,7 +38,7 @@ struct RestoreRun {
         let state = try file.state.open()
         _ = try state.resource(name)
         let directory = state.cluster(name)
-        if !options.prefixes.isEmpty { return try await restoreKeys(in: directory) }
+        if options.restoresKeys { return try await restoreKeys(in: directory) }
         if let obstacle = try directory.record()?.obstacleToRestore {
             throw CommandFailure(.unsafe, "cannot restore: \(obstacle)")
         }
@@ -56,16 +56,16 @@ struct RestoreRun {
                 remedy: "use a different --id"
             )
         }
-        if let fromFile = options.fromFile,
-            let descriptor = RestoreInput.descriptor(named: fromFile)
-        {
-            return try await restore(goal.wanted, from: descriptor, directory)
-        } else if let fromFile = options.fromFile {
-            let path = absolutePath(fromFile)
-            if let snapshot = try RestoreInput.openSnapshot(path) {
-                defer { snapshot.close() }
-                return try await restore(goal.wanted, from: snapshot, at: path, directory)
+        if let fromFile = options.fromFile {
+            let isScheduled = try await withTemporaryDirectory { scratch in
+                guard let file = try receive(fromFile, for: directory, scratch: scratch) else {
+                    return false
+                }
+                try await restore(goal.wanted, from: file, scratch, directory)
+                return true
             }
+            if isScheduled { return }
+            let path = absolutePath(fromFile)
             let hasEtcd = try directory.resource()?.spec.isEmbedded == false
             if let data = try RestoreSourceCheck.dataToSalvage(at: path, hasEtcd: hasEtcd),
                 try await restore(goal.wanted, fromData: data, directory)
@@ -82,13 +82,16 @@ struct RestoreRun {
             try choose(&goal.wanted, in: directory)
         }
         // Check that the source exists before editing the spec file.
-        let found = try find(goal, directory)
+        let found = try await find(goal, directory, in: state)
+        let isContinuous = try directory.resource()?.spec.backup.continuous.isEnabled == true
         if let found, !options.plan {
-            let isOpenEnded = goal.isLatest && found.spec.continuous.isEnabled
-            announceResolution(of: found, isOpenEnded ? ", plus later writes" : "")
+            announceResolution(
+                of: found,
+                goal.isLatest && isContinuous ? ", plus later writes" : ""
+            )
         }
         // The plugin asks its user itself.
-        if !printRequest, found?.spec.continuous.isEnabled == true {
+        if !printRequest, found != nil, isContinuous {
             try options.confirmUnlessPointIsNamed(isPreview: options.plan || file.dryRun)
         }
         let wanted = found?.wanted ?? goal.wanted
@@ -119,7 +122,7 @@ struct RestoreRun {
     func schedule(
         _ wanted: ClusterSpec.Restore,
         from source: String,
-        _ found: PastSnapshot?,
+        _ found: RestorePlan?,
         _ snapshot: RestorePreflight.LocalSnapshot?,
         _ directory: ClusterDirectory,
         beforeEdit: () throws -> Void
@@ -134,7 +137,7 @@ struct RestoreRun {
             try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
             return try explain(source, found, snapshot?.facts, directory)
         }
-        if let gap = found?.target?.gap { warn(of: gap) }
+        if let gap = found?.gap { warn(of: gap) }
         if printRequest {
             try preflight.check(against: try directory.resource()?.spec ?? ClusterSpec())
             try beforeEdit()
@@ -188,17 +191,12 @@ struct RestoreRun {
         (wanted.file, wanted.backup) = (saved.file, saved.backup)
     }
 
-    func past(at goal: PointInTime, in cluster: ClusterDirectory) throws -> PastSnapshot {
-        let spec = try cluster.resource()?.spec.backup ?? ClusterSpec.Backup()
-        let uid = try cluster.record()?.uid
-        return try PastSnapshot(at: goal, of: cluster.name, spec, uid: uid, cluster)
-    }
-
-    /// Finds the backup to restore. Nil for a URL or a file; a file must exist.
+    /// The plan that the operator will make. Nil for a URL or a file; a file must exist.
     private func find(
         _ goal: PointInTime,
-        _ directory: ClusterDirectory
-    ) throws -> PastSnapshot? {
+        _ directory: ClusterDirectory,
+        in state: StateDirectory
+    ) async throws -> RestorePlan? {
         if let file = goal.wanted.file {
             do throws(DiskError) {
                 try FileDisk().open(file, .read).close()
@@ -208,22 +206,15 @@ struct RestoreRun {
             return nil
         }
         if goal.wanted.url != nil { return nil }
-        let past = try self.past(at: goal, in: directory)
-        warn(of: past.outage)
-        let label = Terminal.standardError.paint("warning:", .yellow)
-        if let caveat = past.caveat { Terminal.standardError.write("\(label) \(caveat)\n") }
-        if let problem = past.contents.problems[past.backup.name] {
-            throw CommandFailure(
-                .notFound,
-                "backup \(past.backup.name) cannot be used: \(problem)",
-                remedy: "see `etcd-operator backup list \(directory.name.argument)`"
-            )
+        let plan = try await resolve(goal, of: directory) { () throws(OperatorError) in
+            try RestorePlan(previewing: goal, of: directory.name, in: state)
         }
-        for (name, problem) in past.contents.problems.sorted(by: { $0.key < $1.key })
-        where goal.wanted.backup == "latest" && past.backup.mayPrecede(name) {
+        guard let listed = plan.listed, goal.wanted.backup == "latest" else { return plan }
+        let label = Terminal.standardError.paint("warning:", .yellow)
+        for (name, problem) in listed.contents.problems.sorted(by: { $0.key < $1.key })
+        where listed.backup.mayPrecede(name) {
             Terminal.standardError.write("\(label) skipping backup \(name): \(problem)\n")
         }
-        if !options.allowOldUsers { try past.checkUsers() }
-        return past
+        return plan
     }
 }

@@ -12,45 +12,44 @@ import Verbs
 
 // `restore --from-file`: checks a pipe, a file or a data directory, and keeps a copy.
 extension RestoreRun {
-    func restore(
-        _ request: ClusterSpec.Restore,
-        from descriptor: Int32,
-        _ directory: ClusterDirectory
-    ) async throws {
-        let name = descriptor == 0 ? "standard input" : "the pipe"
-        guard isatty(descriptor) == 0 else {
-            throw CommandFailure(.usage, "\(name) is a terminal", remedy: "pipe a snapshot into it")
-        }
-        try await withTemporaryDirectory { scratch in
-            let received = scratch + "/received"
-            try KeptSnapshot.receive(from: descriptor, to: received)
-            try await restore(request, from: received, named: name, scratch, directory)
-        }
+    /// A snapshot file that this user's tools can read, and that is not encrypted.
+    struct ReceivedFile {
+        let path: String
+        let name: String
     }
 
-    func restore(
-        _ request: ClusterSpec.Restore,
-        from source: any DiskFile,
-        at path: String,
-        _ directory: ClusterDirectory
-    ) async throws {
-        try await withTemporaryDirectory { scratch in
-            var readable = path
+    /// Takes in what --from-file names; nil if that is a directory.
+    func receive(_ argument: String, for directory: ClusterDirectory, scratch: String) throws
+        -> ReceivedFile?
+    {
+        var (readable, name, storedNames) = (scratch + "/received", "", options.storedName)
+        if let descriptor = RestoreInput.descriptor(named: argument) {
+            name = descriptor == 0 ? "standard input" : "the pipe"
+            guard isatty(descriptor) == 0 else {
+                let remedy = "pipe a snapshot into it"
+                throw CommandFailure(.usage, "\(name) is a terminal", remedy: remedy)
+            }
+            try KeptSnapshot.receive(from: descriptor, to: readable)
+        } else {
+            name = absolutePath(argument)
+            guard let source = try RestoreInput.openSnapshot(name) else { return nil }
+            defer { source.close() }
             // The tools that check the snapshot run as the state directory's owner.
-            if unsafe access(path, R_OK) != 0 {
-                readable = scratch + "/received"
+            if unsafe access(name, R_OK) == 0 {
+                readable = name
+            } else {
                 try onDisk { () throws(DiskError) in try FileDisk().copy(source, to: readable) }
             }
-            let names: [String] = Sudo.asRoot { StoredNames.around(path) }
-            try await restore(
-                request,
-                from: readable,
-                named: path,
-                storedAs: names,
-                scratch,
-                directory
-            )
+            storedNames = Sudo.asRoot { StoredNames.around(name) } + storedNames
         }
+        let plain = try RestoreSourceCheck.decrypted(
+            readable,
+            named: name,
+            storedAs: storedNames,
+            for: directory,
+            scratch: scratch
+        )
+        return ReceivedFile(path: plain, name: name)
     }
 
     /// Reads the directory now, so that data which cannot be read is refused at once. Returns false
@@ -69,29 +68,19 @@ extension RestoreRun {
                 RestorePreflight.warn("cannot inspect \(data): \(error)")
                 return false
             }
-            try await restore(request, from: snapshot, named: data, scratch, directory)
+            try await restore(request, from: .init(path: snapshot, name: data), scratch, directory)
             return true
         }
     }
 
     /// Checks a snapshot file, and schedules the restore from a copy of it.
-    ///
-    /// - Parameter names: See `StoredNames`.
-    private func restore(
+    func restore(
         _ request: ClusterSpec.Restore,
-        from path: String,
-        named name: String,
-        storedAs names: [String] = [],
+        from file: ReceivedFile,
         _ scratch: String,
         _ directory: ClusterDirectory
     ) async throws {
-        let plain = try RestoreSourceCheck.decrypted(
-            path,
-            named: name,
-            storedAs: names + options.storedName,
-            for: directory,
-            scratch: scratch
-        )
+        let (plain, name) = (file.path, file.name)
         let snapshot = try await RestorePreflight.LocalSnapshot.read(
             plain,
             named: name,

@@ -12,7 +12,7 @@ import Verbs
 extension RestoreRun {
     func explain(
         _ source: String,
-        _ found: PastSnapshot?,
+        _ found: RestorePlan?,
         _ facts: SnapshotFacts?,
         _ directory: ClusterDirectory
     ) throws {
@@ -20,29 +20,20 @@ extension RestoreRun {
         let layout = Layout(width: Terminal.standardOutput.columns)
         var lines = [layout.pair("Cluster", "\(directory.name)")]
         if let found {
-            let backup = found.backup
-            let time = Timestamp(seconds: backup.time.seconds)
-            if found.point.timeline != backup.timeline {
-                lines.append(layout.pair("Restore to", found.source))
-            } else if let target = found.target {
-                lines += explain(target, try target.written(found.series, found.spec), layout)
-                if !target.deltas.isEmpty {
-                    let since = found.usersTime ?? backup.time
-                    lines.append(layout.pair("Users, roles", "as of \(since)"))
-                }
-            } else {
-                lines.append(layout.pair("Restore to", "\(backup.name), taken at \(time)"))
-                lines.append(layout.pair("Revision", "\(backup.revision)"))
+            lines += try explain(found, layout)
+            if let point = found.point, let listed = found.listed {
+                let reach = listed.contents.reach(of: "\(point.timeline)")
+                if !reach.isEmpty { lines.append(layout.pair("Restorable", reach)) }
             }
-            lines.append(
-                layout.pair("Restorable", found.contents.reach(of: "\(found.point.timeline)"))
-            )
-            if backup.incarnation == status?.incarnation, let now = status?.revision {
+            if found.point?.timeline.incarnation == status?.incarnation, let now = status?.revision
+            {
                 let what = "all later writes (kept for --undo); the current revision is \(now)"
                 lines.append(layout.pair("Reverts", what))
             }
-            let size = backup.object.size + (found.target?.deltas.reduce(0) { $0 + $1.size } ?? 0)
-            lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
+            if let backup = found.backup {
+                let size = found.segments.reduce(backup.object.size) { $0 + $1.size }
+                lines.append(layout.pair("Download", Quantity(bytes: size).rounded))
+            }
         } else {
             lines.append(layout.pair("Restore to", source))
             if let facts {
@@ -67,33 +58,41 @@ extension RestoreRun {
         Terminal.standardOutput.write(lines.joined())
     }
 
-    private func explain(
-        _ target: LogTarget,
-        _ written: String?,
-        _ layout: Layout
-    ) -> [String] {
-        var lines = [layout.pair("Restore to", "revision \(target.revision)")]
-        if let gap = target.gap { lines.append(layout.pair("Incomplete", gap.description)) }
-        if let written { lines.append(layout.pair("Written", written)) }
-        if let moment = target.moment {
+    private func explain(_ plan: RestorePlan, _ layout: Layout) throws -> [String] {
+        guard let backup = plan.backup, plan.isOfBasesTimeline else {
+            return [layout.pair("Restore to", plan.source)]
+        }
+        guard plan.replays else {
+            let time = Timestamp(seconds: backup.time.seconds)
+            return [
+                layout.pair("Restore to", "\(backup.name), taken at \(time)"),
+                layout.pair("Revision", "\(backup.revision)"),
+            ]
+        }
+        var lines = [layout.pair("Restore to", "revision \(plan.revision)")]
+        if let gap = plan.gap { lines.append(layout.pair("Incomplete", gap.description)) }
+        if let written = try plan.written() { lines.append(layout.pair("Written", written)) }
+        if let moment = plan.moment {
             lines.append(layout.pair("Observed at", "\(moment.before.time)"))
-            if let after = moment.after, after.revision > target.revision {
+            if let after = moment.after, after.revision > plan.revision {
                 let next = "revision \(after.revision) was observed at \(after.time)"
                 lines.append(layout.pair("After that", next))
             }
         }
-        let count = target.deltas.count
+        let count = plan.segments.count
         let changes = count == 0 ? "" : " and \(counted(count, "delta log segment"))"
-        lines.append(layout.pair("Source", "\(target.base.name)\(changes)"))
+        lines.append(layout.pair("Source", "\(backup.name)\(changes)"))
+        if count > 0 || plan.usersTime != nil {
+            lines.append(layout.pair("Users, roles", "as of \(plan.usersTime ?? backup.time)"))
+        }
         return lines
     }
 
-    private func leases(_ found: PastSnapshot?, _ facts: SnapshotFacts?, revokes: Bool) -> String {
+    private func leases(_ found: RestorePlan?, _ facts: SnapshotFacts?, revokes: Bool) -> String {
         var count = "all"
-        if let known = found?.backup.leases ?? facts?.leases {
+        if let known = found?.backup?.leases ?? facts?.leases {
             // The exact number would take a download and a replay.
-            let isReplayed = found?.target != nil || found?.legs.isEmpty == false
-            count = isReplayed ? "all (\(known) in the full backup)" : "\(known)"
+            count = found?.replays == true ? "all (\(known) in the full backup)" : "\(known)"
         }
         if revokes { return "\(count) will be revoked, and their keys deleted" }
         return "\(count) will be kept; stop their holders first, or set spec.healing.leases: Revoke"

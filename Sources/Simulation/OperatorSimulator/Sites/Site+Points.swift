@@ -48,15 +48,15 @@ extension Site {
         return JobHost.$current.withValue(machine.host(of: process)) { () -> String? in
             for point in points.sorted() {
                 do throws(OperatorError) {
-                    let past = try PastSnapshot(
+                    let past = try RestorePlan(
                         at: PointInTime(point),
                         of: record.cluster,
                         record.accepted.spec.backup,
                         uid: record.uid,
                         machine.directory
                     )
-                    guard past.point.timeline == record.timeline else {
-                        return "\(point) of \(range) leads to timeline \(past.point.timeline)"
+                    guard past.point?.timeline == record.timeline else {
+                        return "\(point) of \(range) leads to \(past.source)"
                     }
                     if hasOutdatedUsers(past, isEnd: point == "latest") {
                         return "\(point) of \(range) has outdated users"
@@ -71,16 +71,17 @@ extension Site {
 
     /// Whether a restore would yield stale users. The end of the delta log must have the current
     /// users; any other point must have those of its time or later, unless its restore is refused.
-    private func hasOutdatedUsers(_ past: PastSnapshot, isEnd: Bool) -> Bool {
-        guard let timeline, timeline.revert == nil, past.backup.timeline == past.point.timeline,
+    private func hasOutdatedUsers(_ past: RestorePlan, isEnd: Bool) -> Bool {
+        guard let timeline, timeline.revert == nil, past.isOfBasesTimeline,
+            let backup = past.backup,
             let found = past.authRevision
         else { return false }
         if isEnd { return found < leader?.story.auth.revision ?? 0 }
         // A backup's auth revision is read before its snapshot, which may have later users.
-        if past.point.revision <= past.backup.revision, found == past.backup.authRevision {
+        if past.revision <= backup.revision, found == backup.authRevision {
             return false
         }
-        let state = timeline.states.first { $0.revision == past.point.revision }
+        let state = timeline.states.first { $0.revision == past.revision }
         return found < state?.users ?? 0 && (try? past.checkUsers()) != nil
     }
 

@@ -317,7 +317,7 @@ package final class ExternalSimulation: @unchecked Sendable {  // because one th
         var point = PointInTime(backup: "latest")
         point.wanted.revision = revision
         do throws(OperatorError) {
-            let past = try PastSnapshot(
+            let past = try RestorePlan(
                 at: point,
                 of: record.cluster,
                 record.accepted.spec.backup,

@@ -3,7 +3,7 @@ import ClusterAPI
 import Controller
 import EtcdProto
 
-/// The users and roles of a `PastSnapshot`.
+/// The users and roles of a `RestorePlan`.
 struct PastUsers {
     private let choice: UsersChoice
     /// The users and roles that replace the backup's.
@@ -16,16 +16,11 @@ struct PastUsers {
     /// A time shortly before the users and roles became those of `replacement`.
     var time: Timestamp? { replacement == nil ? nil : choice.object?.time }
 
-    init(
-        at point: UsersChoice.Point,
-        from base: Backup,
-        in contents: BackupSeries.Contents,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup
-    ) throws(OperatorError) {
+    init(at point: UsersChoice.Point, from listed: ListedBackup) throws(OperatorError) {
+        let (base, contents, series) = (listed.backup, listed.contents, listed.store.series)
         choice = UsersChoice(at: point, from: base, in: contents)
         guard let object = choice.object else { return }
-        let ring = try spec.keyRing()
+        let ring = try listed.store.spec.keyRing()
         do throws(StoreError) {
             replacement = try series.read(object, ring)
         } catch {
@@ -38,13 +33,9 @@ struct PastUsers {
     /// Refuses a point whose users and roles are not saved (safety rule 25).
     ///
     /// - Parameter segment: The segment that contains the point; nil if the backup does.
-    func check(
-        against segment: DeltaObject?,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup
-    ) throws(OperatorError) {
-        let found: String? =
-            if let problem { problem } else { try change(shownBy: segment, series, spec) }
+    func check(against segment: DeltaObject?, _ store: KeyedSeries) throws(OperatorError) {
+        let series = store.series
+        let found: String? = if let problem { problem } else { try change(shownBy: segment, store) }
         guard let why = found else { return }
         throw OperatorError(
             .refused,
@@ -55,14 +46,11 @@ struct PastUsers {
         )
     }
 
-    private func change(
-        shownBy segment: DeltaObject?,
-        _ series: BackupSeries,
-        _ spec: ClusterSpec.Backup
-    ) throws(OperatorError) -> String? {
+    private func change(shownBy segment: DeltaObject?, _ store: KeyedSeries) throws(OperatorError)
+        -> String?
+    {
         guard !choice.isConfirmed, let segment, let known = choice.authRevision else { return nil }
-        let ring = try spec.keyRing()
-        let delta = try storing { () throws(StoreError) in try series.delta(segment, ring) }
+        let delta = try store.delta(segment)
         guard delta.authRevision > known else { return nil }
         let were = delta.authRevision < .max ? "were" : "may have been"
         return "they \(were) changed by revision \(segment.last), and the store lacks that change"
