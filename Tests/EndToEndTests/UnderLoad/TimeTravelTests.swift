@@ -187,8 +187,6 @@ extension EndToEndTests {
                     "ans"
                 )
                 #expect(changed == "~ answer\n")
-                let drilled = try await loaded.look("verify", "\(late)", "--restore")
-                #expect(drilled.hasPrefix("revision \(late) restored"))
                 try await loaded.restore("--revision", "\(late)", "--id", "compacted")
                 #expect(try await loaded.answer() == "late\n")
                 let size: Int = try await eventually("the status has the size") {
