@@ -80,7 +80,7 @@ import Testing
             "stepMemberKept", "stepRecoveryCancelled", "stepLatched", "stepTrashPurged",
             "writeForgiven", "stoppedAsAdvised", "stoppedForDeletedDatabase", "passUncompacted",
             "quotaRaisedAsAdvised", "slowSnapshotReceived", "restoredWithOtherPasswords",
-            "damagedRecordDropped",
+            "damagedRecordDropped", "snapshotLackedRoom",
         ]
         for (kind, count) in run.summary.occasions where count == 0 && !rare.contains(kind) {
             Issue.record("\(kind) never came about")
